@@ -1,10 +1,11 @@
-# Sourced by test.sh and bench.sh after prepare.sh: a Docker engine and the images for the container tests, without a registry.
+# Sourced by test.sh and bench.sh after prepare.sh: a Docker engine and the images for the container tests, without a
+# registry.
 # shellcheck shell=bash disable=SC2154
 servers_dir=${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}
 engine_pid=
 
-# Removes the containers, networks and volumes of the tests, which an interrupted run leaves behind. ComposeStack chooses the prefix,
-# and Testcontainers appends six random characters.
+# Removes the containers, networks and volumes of the tests, which an interrupted run leaves behind. ComposeStack
+# chooses the prefix, and Testcontainers appends six random characters.
 remove_test_containers() {
   local filter='name=^ha-arbiter-test[a-z0-9]{6}[-_]'
   docker ps --all --quiet --filter "$filter" | xargs -r docker rm --force --volumes >/dev/null
@@ -26,8 +27,8 @@ stop_engine() {
   fi
 }
 
-# Uses the running engine, or starts one with its own directories, which leaves the host's firewall and routing unchanged.
-# Returns 1 with the reason in HA_NO_CONTAINERS if there is none.
+# Uses the running engine, or starts one with its own directories, which leaves the host's firewall and routing
+# unchanged. Returns 1 with the reason in HA_NO_CONTAINERS if there is none.
 start_engine() {
   ! docker info >/dev/null 2>&1 || return 0
   # An engine without a bridge deletes docker0, even if it belongs to another engine.
@@ -52,7 +53,8 @@ start_engine() {
   unset HA_NO_CONTAINERS
 }
 
-# stand_in VARIABLE NAME ROOT-FILE-SYSTEM [OPTION OF docker import]...: unless VARIABLE names an image, sets it to a local one.
+# stand_in VARIABLE NAME ROOT-FILE-SYSTEM [OPTION OF docker import]...: unless VARIABLE names an image, sets it to a
+# local one.
 stand_in() {
   local image=ha-test/$2
   [ -z "${!1:-}" ] || return 0
@@ -62,8 +64,8 @@ stand_in() {
   export "$1=$image"
 }
 
-# prepare_containers: provides an engine and all images; the caller runs stop_containers at its exit. Without an engine it only sets
-# HA_NO_CONTAINERS, which the tests report as the reason for their skip.
+# prepare_containers: provides an engine and all images; the caller runs stop_containers at its exit. Without an engine
+# it only sets HA_NO_CONTAINERS, which the tests report as the reason for their skip.
 prepare_containers() {
   "$home/scripts/install-servers.sh" containers
   start_engine || return 0

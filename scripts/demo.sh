@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Demonstrates a failover on real servers: three masters, a group of three database servers (or two clusters), BIND, and a client
-# that writes continuously through the DNS name. It injects a fault into the primary, and prints the client's outage and any
-# lost acknowledged writes. Everything runs on loopback and is removed at the end.
+# Demonstrates a failover on real servers: three masters, a group of three database servers (or two clusters), BIND, and
+# a client that writes continuously through the DNS name. It injects a fault into the primary, and prints the client's
+# outage and any lost acknowledged writes. Everything runs on loopback and is removed at the end.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/prepare.sh"
 

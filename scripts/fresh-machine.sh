@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs a command as a new user would: in a copy of this checkout, on a machine that has only Debian, Java, Maven and sudo.
+# Runs a command as a new user would: in a copy of this checkout, on a machine that has only Debian, Java, Maven and
+# sudo.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/prepare.sh"
 . "$home/scripts/containers.sh"

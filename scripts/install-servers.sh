@@ -1,25 +1,33 @@
 #!/usr/bin/env bash
-# Installs the servers for the demo, the benchmarks and the integration tests: MySQL, MariaDB, Redis, Elasticsearch, RocketMQ, BIND, Knot DNS,
-# PowerDNS, HAProxy, nginx, Prometheus, Alertmanager, non-Java clients and a few tools for the testkit. Idempotent: installed servers need no network.
+# Installs the servers for the demo, the benchmarks and the integration tests: MySQL, MariaDB, Redis, Elasticsearch,
+# RocketMQ, BIND, Knot DNS, PowerDNS, HAProxy, nginx, Prometheus, Alertmanager, non-Java clients and a few tools for the
+# testkit. Idempotent: installed servers need no network.
 #
 #   scripts/install-servers.sh [NAME]...
 #
-# Existing servers are used: a server named by HA_MYSQLD, HA_MARIADBD, HA_REDIS_SERVER, HA_NAMED, HA_KNOTD, HA_PDNS_SERVER or HA_HAPROXY, or found
-# on PATH, when it is new enough (MySQL 8.0.27, MariaDB 10.11, Redis 7.0, Knot 3.0, PowerDNS 4.3, HAProxy 2.4), and the Elasticsearch 8.0 or newer in the directory HA_ELASTICSEARCH.
-# These go into directories of their own below ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}, and do not touch the system:
-#   mysql and redis-newest (with Valkey) from Debian's unstable suite, and mariadb-11.8 (mariadb-newest) and java-21 from Debian 13, through
-#     HA_DEBIAN_MIRROR, or else the Debian mirror of this machine's apt, or else the default one of mmdebstrap;
-#   elasticsearch, opensearch and rocketmq from Maven Central, through the machine's Maven. The first two are their makers' test builds,
-#     without Elastic's licensed features and OpenSearch's plugins. OpenSearch runs on java-21.
-# middleware is ZooKeeper, Kafka, gRPC and Dubbo, also from Maven Central, into .../zookeeper, .../kafka, .../grpc and .../dubbo.
-# dba-tools is Debian's Percona Toolkit, mariadb-dump and mariadb-backup.
-# MariaDB, PostgreSQL, Redis, BIND, Knot, PowerDNS, HAProxy, nginx, keepalived, Prometheus and systemd-nspawn are ordinary Debian packages; so are redis-py, PyMySQL and aiosmtpd.
-# Their services are not started, but Debian enables them for the next boot. The tests do not use them, so you may disable them with systemctl.
-# ioredis comes from the npm registry into ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/clients, using the installed Node.js or Debian's.
-# mysql-8 is MySQL 8.0 and 8.4 (or HA_MYSQLD_80 and HA_MYSQLD_84), from conda-forge into .../mysql-8.0 and .../mysql-8.4. It needs micromamba;
-# without it, the tests of these versions are listed as skipped.
-# containers is Debian's Docker engine unless one is installed, Docker Compose, and in .../images the root file systems that stand in for public images.
-# Nothing is downloaded twice. To uninstall these servers and ioredis, remove that directory.
+# Existing servers are used: a server named by HA_MYSQLD, HA_MARIADBD, HA_REDIS_SERVER, HA_NAMED, HA_KNOTD,
+# HA_PDNS_SERVER or HA_HAPROXY, or found on PATH, when it is new enough (MySQL 8.0.27, MariaDB 10.11, Redis 7.0, Knot
+# 3.0, PowerDNS 4.3, HAProxy 2.4), and the Elasticsearch 8.0 or newer in the directory HA_ELASTICSEARCH.
+#
+# These go into directories of their own below ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}, and do not touch the system.
+# Nothing is downloaded twice. To uninstall them, remove that directory.
+# - mysql and redis-newest (with Valkey) from Debian's unstable suite, and mariadb-11.8 (mariadb-newest) and java-21
+#   from Debian 13, through HA_DEBIAN_MIRROR, or else the Debian mirror of this machine's apt, or else the default one
+#   of mmdebstrap.
+# - elasticsearch, opensearch and rocketmq from Maven Central, through the machine's Maven. The first two are their
+#   makers' test builds, without Elastic's licensed features and OpenSearch's plugins. OpenSearch runs on java-21.
+# - middleware is ZooKeeper, Kafka, gRPC and Dubbo, also from Maven Central.
+# - ioredis (clients) from the npm registry, using the installed Node.js or Debian's.
+# - mysql-8 is MySQL 8.0 and 8.4 (or HA_MYSQLD_80 and HA_MYSQLD_84), from conda-forge. It needs micromamba; without it,
+#   the tests of these versions are listed as skipped.
+#
+# These are ordinary Debian packages. Their services are not started, but Debian enables them for the next boot. The
+# tests do not use them, so you may disable them with systemctl.
+# - MariaDB, PostgreSQL, Redis, BIND, Knot, PowerDNS, HAProxy, nginx, keepalived, Prometheus, systemd-nspawn, redis-py,
+#   PyMySQL and aiosmtpd.
+# - dba-tools is the Percona Toolkit, mariadb-dump and mariadb-backup.
+# - containers is the Docker engine unless one is installed, and Docker Compose. The root file systems that stand in for
+#   public images go into .../images.
 set -euo pipefail
 
 home=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -181,8 +189,9 @@ need_mmdebstrap() {
   [ -e "$keyring" ] || apt_install debian-archive-keyring
 }
 
-# unpack_from_debian NAME DIRECTORY SUITE PACKAGE,...: unpacks packages of a Debian suite into $servers_dir/DIRECTORY.building, without
-# installing anything; sets $building to that directory, and $loader to the dynamic loader in it.
+# unpack_from_debian NAME DIRECTORY SUITE PACKAGE,...: unpacks packages of a Debian suite into
+# $servers_dir/DIRECTORY.building, without installing anything; sets $building to that directory, and $loader to the
+# dynamic loader in it.
 unpack_from_debian() {
   local name=$1 mirror
   need_mmdebstrap
@@ -190,8 +199,9 @@ unpack_from_debian() {
   mkdir -p "$servers_dir"
   building=$servers_dir/$2.building
   rm -rf "$building"
-  # Check-Valid-Until: the release file of unstable is valid for a week only, a mirror's copy may be older.
-  # The mode chrootless needs no privileges. Its check protects root from the packages' scripts, and the variant extract runs none.
+  # Check-Valid-Until: the release file of unstable is valid for a week only, a mirror's copy may be older. The mode
+  # chrootless needs no privileges. Its check protects root from the packages' scripts, and the variant extract runs
+  # none.
   mmdebstrap --quiet --mode=chrootless --skip=check/chrootless --variant=extract --aptopt='Acquire::Check-Valid-Until "false"' \
     --include="$4" "$3" "$building" ${mirror:+"deb [signed-by=$keyring] $mirror $3 main"} ||
     fail "mmdebstrap could not download $name. Check the network and HA_DEBIAN_MIRROR, or set $(variable_of "$name") to an installed one$(needed "$name")."
@@ -226,7 +236,8 @@ install_mysql() {
     fail "$prefix/bin/mysqld does not report that it is MySQL 8.0.27 or newer. Run it with --version to see why."
 }
 
-# conda_install PREFIX PACKAGE...: a conda environment contains its own path, so it cannot be built elsewhere and then moved.
+# conda_install PREFIX PACKAGE...: a conda environment contains its own path, so it cannot be built elsewhere and then
+# moved.
 conda_install() {
   rm -rf "$1"
   micromamba create --quiet --yes --prefix "$1" --override-channels --channel conda-forge "${@:2}" >/dev/null || {
@@ -353,7 +364,8 @@ install_java_21() {
   while IFS= read -r link; do
     ln -sfnr "$building$(readlink "$link")" "$link"
   done < <(find "$building/$jvm" -lname '/etc/java-21-openjdk/*')
-  # The process's executable is the loader. Java finds its home from that path, and the agent recognizes a JVM by that name.
+  # The process's executable is the loader. Java finds its home from that path, and the agent recognizes a JVM by that
+  # name.
   install -D "$building/$loader" "$building/$jvm/bin/loader/java"
   # Java itself starts both programs, by their original paths.
   for program in bin/java lib/jspawnhelper; do
@@ -562,8 +574,8 @@ install_clients() {
   cp "$source/package-lock.json" "$target/installed.json"
 }
 
-# root_file_system NAME SUITE PACKAGE,...: creates $servers_dir/images/NAME.tar. As in the official images, the servers' directories
-# belong to user 999, and the images of plain Debian have none of them.
+# root_file_system NAME SUITE PACKAGE,...: creates $servers_dir/images/NAME.tar. As in the official images, the servers'
+# directories belong to user 999, and the images of plain Debian have none of them.
 root_file_system() {
   local archive=$servers_dir/images/$1.tar mirror
   # shellcheck disable=SC2016 # mmdebstrap's hook expands the argument

@@ -16,8 +16,8 @@ need_build_tools() {
   [ "${version:-0}" -ge 17 ] || die "javac must be version 17 or newer, got ${version:-unknown}: install JDK 17, and point JAVA_HOME and PATH to it"
 }
 
-# take_flush_option DEFAULT ARGUMENT...: exports the value of --flush-millis for the testkit's FlushDelay, and sets the array
-# other_arguments. Exits with 2 if the value is invalid.
+# take_flush_option DEFAULT ARGUMENT...: exports the value of --flush-millis for the testkit's FlushDelay, and sets the
+# array other_arguments. Exits with 2 if the value is invalid.
 take_flush_option() {
   export HA_FLUSH_MILLIS=${HA_FLUSH_MILLIS:-$1}
   other_arguments=()
@@ -53,8 +53,8 @@ maven_package() {
   }
 }
 
-# build [MODULE]: builds the product and a submodule of integration-tests (default: benchmarks), without test sources and static
-# analysis, unless nothing has changed.
+# build [MODULE]: builds the product and a submodule of integration-tests (default: benchmarks), without test sources
+# and static analysis, unless nothing has changed.
 build() {
   local module=integration-tests/${1:-benchmarks}
   local stamp=$home/$module/target/.built
@@ -84,17 +84,18 @@ install_and_build() {
   trap - ERR
 }
 
-# The trap for an installation beside a build, whose later lines would hide the error. With "||", set -e would not apply to either.
+# The trap for an installation beside a build, whose later lines would hide the error. With "||", set -e would not apply
+# to either.
 explain_setup_failure() { die "the installation or the build has failed: see the error above"; }
 
-# maven_tests NAME OPTION|GOAL...: tests the existing build without changing it. The reports go to target/tests/NAME. The phase
-# test-compile compiles nothing here, but lets the modules find each other.
+# maven_tests NAME OPTION|GOAL...: tests the existing build without changing it. The reports go to target/tests/NAME.
+# The phase test-compile compiles nothing here, but lets the modules find each other.
 maven_tests() {
   (cd "$home" && MAVEN_OPTS="-Xms128m ${MAVEN_OPTS:-}" mvn -B -ntp -Dstyle.color=never "-Dtest.run=$1" test-compile "${@:2}") </dev/null
 }
 
-# run_java MODULE MAIN-CLASS ARGUMENTS...: runs a program of a submodule of integration-tests. The JVM flags are $java_flags, or by default
-# those of a small JVM, because it shares the CPUs with the servers that it measures.
+# run_java MODULE MAIN-CLASS ARGUMENTS...: runs a program of a submodule of integration-tests. The JVM flags are
+# $java_flags, or by default those of a small JVM, because it shares the CPUs with the servers that it measures.
 run_java() {
   local module=$1 main=$2
   shift 2

@@ -7,7 +7,8 @@ release_gpg() { gpg --homedir "$work/gnupg" --batch --yes --quiet --pinentry-mod
 # The agent would keep the key in memory.
 forget_key() { [ ! -d "$work/gnupg" ] || gpgconf --homedir "$work/gnupg" --kill gpg-agent || true; }
 
-# load_key FILE: imports the key and makes a trial signature, so that a bad key fails before the build. Sets fingerprint.
+# load_key FILE: imports the key and makes a trial signature, so that a bad key fails before the build. Sets
+# fingerprint.
 load_key() {
   local file=$1 program keys validity status
   for program in gpg dpkg-deb; do
@@ -52,7 +53,8 @@ sign_release() (
   say "signed with the key $fingerprint"
 )
 
-# released SUFFIX: prints the names in SHA256SUMS that end with this regular expression. Other files in the directory are not signed.
+# released SUFFIX: prints the names in SHA256SUMS that end with this regular expression. Other files in the directory
+# are not signed.
 released() { awk -v suffix="$1\$" '$2 ~ suffix { print $2 }' SHA256SUMS; }
 
 checksum() { "$1sum" <"$2" | cut -d ' ' -f 1; }

@@ -5,8 +5,8 @@ results_dir=${HA_RESULTS_DIR:-$HOME/.cache/ha-arbiter/results}
 
 digest() { sha256sum | cut -c 1-32; }
 
-# list_files: prints a line with the checksum of each file in the current directory, and another if the file is executable. Other
-# permissions depend on a clone's umask. It omits logs, such as the redirected output of test.sh.
+# list_files: prints a line with the checksum of each file in the current directory, and another if the file is
+# executable. Other permissions depend on a clone's umask. It omits logs, such as the redirected output of test.sh.
 list_files() {
   local files=(. \( -name target -o -name .git -o -name .idea -o -name .vscode -o -name '*.log' -o -name nohup.out \) -prune -o -type f)
   {
@@ -32,8 +32,8 @@ input_digest() {
     }' "$home/scripts/suites.txt" - | digest
 }
 
-# describe_machine gate|suites: prints the privileges, which determine the skipped tests, and the versions of Java and the servers.
-# The gate ignores the servers that only suites use, so that installing those does not discard its results.
+# describe_machine gate|suites: prints the privileges, which determine the skipped tests, and the versions of Java and
+# the servers. The gate ignores the servers that only suites use, so that installing those does not discard its results.
 describe_machine() {
   local servers=${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter} PATH=$PATH:/usr/local/sbin:/usr/sbin program
   local programs=("${JAVA_HOME:+$JAVA_HOME/bin/}java" "${HA_MYSQLD:-mysqld}" "$servers/mysql/bin/mysqld" "${HA_MARIADBD:-mariadbd}"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs the gate, some suites, or every test; docs/contributing/development.md describes the tiers. Installs the servers that they need,
-# stops whatever it starts, and can be run again.
+# Runs the gate, some suites, or every test; docs/contributing/development.md describes the tiers. Installs the servers
+# that they need, stops whatever it starts, and can be run again.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/prepare.sh"
 . "$home/scripts/containers.sh"
@@ -55,7 +55,8 @@ esac
 # contains WORD WORD...
 contains() { [[ " ${*:2} " == *" $1 "* ]]; }
 
-# The selection consists of jobs, each of which is one run of Maven. The gate and ci have three, and every other suite has one.
+# The selection consists of jobs, each of which is one run of Maven. The gate and ci have three, and every other suite
+# has one.
 selection=() full=false part='' resume=false jobs=''
 select_jobs() {
   local job
@@ -111,8 +112,8 @@ report() {
     integration-tests/testkit/src/main/java/org/haarbiter/report/TestReport.java "$home" "$@"
 }
 
-# changed_sources: prints Spotless's patterns for the Java files that differ from the upstream branch, or else from HEAD. It prints
-# nothing without Git or a repository, where Spotless's own ratchetFrom would fail.
+# changed_sources: prints Spotless's patterns for the Java files that differ from the upstream branch, or else from
+# HEAD. It prints nothing without Git or a repository, where Spotless's own ratchetFrom would fail.
 changed_sources() {
   {
     git diff --name-only --relative "$(git merge-base HEAD '@{upstream}' || echo HEAD)" -- '*.java' &&
@@ -166,7 +167,8 @@ run_job() {
       echo "The search for passwords in $directory/reports failed: see above." >&3
   } 3>"$directory/errors.new"
   mv "$directory/errors.new" "$directory/errors"
-  # cutime and cstime in proc(5), in hundredths of a second. They omit processes that another parent has reaped, such as Docker's.
+  # cutime and cstime in proc(5), in hundredths of a second. They omit processes that another parent has reaped, such as
+  # Docker's.
   read -ra stat </proc/$$/stat
   echo "$SECONDS $(((stat[15] + stat[16]) / 100))" >"$directory/seconds"
   if report "$job" >"$directory/report.txt"; then
@@ -195,8 +197,9 @@ await_jobs() {
   done
 }
 
-# Jobs must get equal shares of the CPUs. Otherwise the masters and agents of one, which have a high priority, would starve the servers of
-# another. So each job is a session (autogroup in sched(7)). With cgroup v1 it is also a control group, which includes its systemd containers.
+# Jobs must get equal shares of the CPUs. Otherwise the masters and agents of one, which have a high priority, would
+# starve the servers of another. So each job is a session (autogroup in sched(7)). With cgroup v1 it is also a control
+# group, which includes its systemd containers.
 cgroups=/sys/fs/cgroup/cpu$(sed -nE 's/^[0-9]+:cpu(,cpuacct)?://p' /proc/self/cgroup)
 start_job() {
   local limit=$jobs
@@ -207,7 +210,8 @@ start_job() {
       mkdir "$cgroups/ha-arbiter-$$-${1/\//-}"
       echo "$BASHPID" >"$cgroups/ha-arbiter-$$-${1/\//-}/cgroup.procs"
     fi
-    # The job keeps the build's lock, because it outlives this script after SIGKILL. A server that a test leaves behind must not.
+    # The job keeps the build's lock, because it outlives this script after SIGKILL. A server that a test leaves behind
+    # must not.
     exec setsid bash -c "set -euo pipefail; $(declare -p home output limit started inputs machine results_dir); $(declare -f); run_job $1"
   ) &
   running+=($!)
@@ -246,7 +250,8 @@ build_for_pending_jobs() {
     options=(-Ppackages -Drpm.skip -Dcyclonedx.skip -Dflatten.skip -Dmaven.source.skip -Dmaven.javadoc.skip)
   fi
   ! contains unit "${pending[@]}" || options+=(-Pthorough)
-  # Maven would not recompile classes that are up to date, so the static analysis would miss those of demo.sh and bench.sh.
+  # Maven would not recompile classes that are up to date, so the static analysis would miss those of demo.sh and
+  # bench.sh.
   if contains unit "${pending[@]}" || contains gate/unit "${pending[@]}"; then rm -rf ./{*,*/*}/target/{classes,test-classes}; fi
   maven_package "$output/build.log" "${options[@]}"
 }

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Starts the Debian container "tests" with a copy of the checkout. Only for a disposable runner: it changes the host's AppArmor policy.
-# A workflow's own "container:" would expose the host's Docker socket, whose engine cannot see the tests' files and ports.
+# Starts the Debian container "tests" with a copy of the checkout. Only for a disposable runner: it changes the host's
+# AppArmor policy. A workflow's own "container:" would expose the host's Docker socket, whose engine cannot see the
+# tests' files and ports.
 set -euo pipefail
 
 micromamba=$(command -v micromamba)
@@ -26,7 +27,8 @@ options=(
 )
 docker run --detach --name tests --workdir /src "${options[@]}" debian:12 sleep infinity
 
-# Unlike a mount, a copy can belong to root, as Git requires, and is visible to the tests that boot an overlay of the root file system.
+# Unlike a mount, a copy can belong to root, as Git requires, and is visible to the tests that boot an overlay of the
+# root file system.
 docker cp . tests:/src
 docker exec tests chown -R root: /src
 

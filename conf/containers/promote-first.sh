@@ -1,5 +1,6 @@
 #!/bin/bash
-# Makes GROUP-1 the first primary of each new group: promote-first.sh GROUP... Leaves a group that has a primary unchanged.
+# Makes GROUP-1 the first primary of each new group: promote-first.sh GROUP... Leaves a group that has a primary
+# unchanged.
 set -uo pipefail
 for group in "$@"; do
   while true; do

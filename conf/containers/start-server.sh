@@ -1,8 +1,8 @@
 #!/bin/bash
-# Starts a server fenced: start-server.sh mysql|mariadb|redis [--initialize-only].
-# Creates its accounts, for SQL servers only in an empty data directory.
-# It replaces the official images' entry points, which cannot initialize a server that starts read-only.
-# APP_PASSWORD is the password of the account 'app'. /run/credentials has the other passwords, ca.crt, and $HOSTNAME.crt with its key.
+# Starts a server fenced: start-server.sh mysql|mariadb|redis [--initialize-only]. Creates its accounts, for SQL servers
+# only in an empty data directory. It replaces the official images' entry points, which cannot initialize a server that
+# starts read-only. APP_PASSWORD is the password of the account 'app'. /run/credentials has the other passwords, ca.crt,
+# and $HOSTNAME.crt with its key.
 set -euo pipefail
 # Compose mounts all of conf. A Kubernetes ConfigMap has no directories.
 conf=/etc/ha-arbiter/servers
@@ -45,7 +45,8 @@ is_new() {
 option=${2:-}
 start() { [ "$option" = --initialize-only ] || exec "$@"; }
 
-# A replica skips the transactions that carry its own server ID, so a member that starts again with an empty volume needs a new one.
+# A replica skips the transactions that carry its own server ID, so a member that starts again with an empty volume
+# needs a new one.
 server_id() {
   local file=$data/.server-id-$HOSTNAME
   [ -s "$file" ] || echo $(((RANDOM << 15 | RANDOM) + 1)) >"$file"

@@ -1,5 +1,5 @@
-# Sourced by the launchers beside it: finds the program in an installed package (MODULE.jar, lib), in an image (classpath, libs)
-# or in a built checkout.
+# Sourced by the launchers beside it: finds the program in an installed package (MODULE.jar, lib), in an image
+# (classpath, libs) or in a built checkout.
 # shellcheck shell=bash
 home=$(cd "${BASH_SOURCE[0]%/*}/.." && pwd)
 # In a checkout, bin is one level deeper.
@@ -26,9 +26,10 @@ find_program() {
   fi
 }
 
-# compile_early FACTOR PREFIX...: sets early, the JVM flags that scale the JIT thresholds of the classes that a failover runs: those with
-# these prefixes, and those of the links. A failover calls most methods only a few times, and so does the warm-up. With the usual
-# hundreds of calls it would be interpreted. The other classes keep their thresholds, because compiling costs CPU time and memory.
+# compile_early FACTOR PREFIX...: sets early, the JVM flags that scale the JIT thresholds of the classes that a failover
+# runs: those with these prefixes, and those of the links. A failover calls most methods only a few times, and so does
+# the warm-up. With the usual hundreds of calls it would be interpreted. The other classes keep their thresholds,
+# because compiling costs CPU time and memory.
 compile_early() {
   local factor=$1 prefix
   shift
@@ -53,8 +54,8 @@ launch() {
   shift
   local jar libraries archive more
   find_program "$module"
-  # JNA would unpack its native library into the user's home, where the database, which runs as the same user, could replace it. An image
-  # has no such directory, and shares no home.
+  # JNA would unpack its native library into the user's home, where the database, which runs as the same user, could
+  # replace it. An image has no such directory, and shares no home.
   if [ -d "$libraries/com/sun/jna" ]; then
     local cpu=${HOSTTYPE/x86_64/x86-64}
     cpu=${cpu/i?86/x86}

@@ -1,6 +1,5 @@
-// @ts-check
-// Views declare their data by calling poll() during rendering, which starts polling the master. Polling stops for data that the latest render
-// did not request.
+// @ts-check Views declare their data by calling poll() during rendering, which starts polling the master. Polling stops
+//     for data that the latest render did not request.
 
 const TIMEOUT_MILLIS = 5_000;
 const HIDDEN_INTERVAL_MILLIS = 15_000;
@@ -84,7 +83,10 @@ export function refreshAll() {
   }
 }
 
-/** @param {string} key @param {string} path @param {object | undefined} body @param {Resource} resource @param {number} intervalMillis */
+/**
+ * @param {string} key @param {string} path @param {object | undefined} body @param {Resource} resource @param {number}
+ *     intervalMillis
+ */
 async function load(key, path, body, resource, intervalMillis) {
   const start = performance.now();
   delete resource.refresh;

@@ -78,7 +78,8 @@ function noLeader(status) {
 /** The status banner at the top of the page. @param {any} status */
 function banner(status) {
   if (!status) return nothing;
-  // A follower reports a dead leader until its election timeout. A response from a follower shows that the leader is unreachable.
+  // A follower reports a dead leader until its election timeout. A response from a follower shows that the leader is
+  // unreachable.
   if (status.respondingMaster !== status.leader) status.leader = '';
   if (leadership.leader !== status.leader) Object.assign(leadership, {sinceMillis: leadership.leader === null ? 0 : status.timestampMillis, leader: status.leader});
   if (isStale()) return noResponse(status);

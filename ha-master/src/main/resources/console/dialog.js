@@ -1,5 +1,5 @@
-// @ts-check
-// The dialog shared by all commands: a preview, the possible data loss, the reason, and a button that names the command and its target.
+// @ts-check The dialog shared by all commands: a preview, the possible data loss, the reason, and a button that names
+//     the command and its target.
 import {html, nothing} from './lit-html.js';
 import {COMMANDS} from './commands.js';
 import {caller, fleetStatus, poll, refreshAll, request} from './api.js';
@@ -48,7 +48,10 @@ export function closeDialog() {
 /** Whether the command dialog is open. */
 export const isDialogOpen = () => current !== null;
 
-/** @param {string} action @param {() => void} onClick @param {string} title @param {string} [role] the role that the subject requires */
+/**
+ * @param {string} action @param {() => void} onClick @param {string} title @param {string} [role] the role that the
+ *     subject requires
+ */
 function roleCheckedButton(action, onClick, title, role) {
   const requiredRole = role === 'admin' && caller()?.role !== role ? role : caller()?.requiredRoles[action];
   return html`<button data-command=${action} class=${COMMANDS[action].dangerous ? 'danger' : ''} ?disabled=${!caller() || !!requiredRole || commandsDisabled()}
@@ -58,7 +61,10 @@ function roleCheckedButton(action, onClick, title, role) {
 /** A button that opens the dialog. @param {string} action @param {Subject} subject @param {string} [title] */
 export const button = (action, subject, title = COMMANDS[action].title) => roleCheckedButton(action, () => openDialog(action, subject), `${title} …`, subject.role);
 
-/** The button for a problem's hactl command, if the console has a dialog for it. @param {{command: string}} problem @param {number} epoch */
+/**
+ * The button for a problem's hactl command, if the console has a dialog for it. @param {{command: string}}
+ * problem @param {number} epoch
+ */
 export function remedyButton({command}, epoch) {
   const args = command.split(' ');
   for (const subject of [{}, {group: args[1], member: args[2]}, {site: args[2]}]) {
@@ -68,7 +74,10 @@ export function remedyButton({command}, epoch) {
   return nothing;
 }
 
-/** A button that sends a safe command without confirmation. @param {string} action @param {Subject} subject @param {string} reason */
+/**
+ * A button that sends a safe command without confirmation. @param {string} action @param {Subject} subject @param
+ * {string} reason
+ */
 export const immediateButton = (action, subject, reason) => roleCheckedButton(action, () => send(openDialog(action, {...subject, values: {reason}})), COMMANDS[action].title);
 
 /** The command's target, always taken from the request and never from the page. @param {Form} form */
@@ -81,16 +90,22 @@ const quoted = argument => /^[\w.:,@/+-]+$/.test(argument) ? argument : `'${Stri
 const commandLine = ({action, subject, values, lossAcceptedAt}) => ['hactl', ...COMMANDS[action].hactl(subject, values), lossAcceptedAt && '--accept-data-loss', '--reason', values.reason || '...']
   .filter(Boolean).map(quoted).join(' ');
 
-/** Whether the operator must type the target's name. A promotion is a failover if a switchover is not possible. @param {Form} form */
+/**
+ * Whether the operator must type the target's name. A promotion is a failover if a switchover is not possible. @param
+ * {Form} form
+ */
 const dangerous = ({action, lossAcceptedAt, plan}) => COMMANDS[action].dangerous || lossAcceptedAt > 0 || (action === 'promote' && !(plan?.accepted && plan.kind === 'switchover'));
 
 /**
- * The target member shown on the button; empty for the best candidate. A failover selects it only after sealing, so its plan is not binding.
+ * The target member shown on the button; empty for the best candidate. A failover selects it only after sealing, so its
+ * plan is not binding.
  * @param {Form} form
  */
 const successor = ({action, values, plan}) => values.to || (action === 'switchover' && !values.at && plan?.to) || '';
 
-/** Builds the request body. @param {Form} form @param {string} reason @throws {SyntaxError} if a JSON field is malformed */
+/**
+ * Builds the request body. @param {Form} form @param {string} reason @throws {SyntaxError} if a JSON field is malformed
+ */
 function requestBody(form, reason) {
   const {action, subject, values, epoch, lossAcceptedAt} = form;
   const spec = COMMANDS[action];
@@ -119,7 +134,10 @@ async function send(form) {
   redraw(() => /** @type {HTMLElement | null} */ (document.querySelector('.dialog button'))?.focus());
 }
 
-/** The result of a dry run of the command; null while a required field is empty. @param {Form} form @returns {{message: string, accepted: boolean} | null} */
+/**
+ * The result of a dry run of the command; null while a required field is empty. @param {Form} form @returns {{message:
+ * string, accepted: boolean} | null}
+ */
 function dryRun(form) {
   const spec = COMMANDS[form.action];
   if (Object.entries(spec.fields ?? {}).some(([name, field]) => !field.optional && !form.values[name])) return null;

@@ -75,7 +75,10 @@ const counts = (groups, text) => html`<ul class="counts">${Object.keys(STATES).m
     : nothing;
 })}</ul>`;
 
-/** The groups that need an operator, merged by cause: an unreachable site, or the code of the worst problem. @param {any[]} groups */
+/**
+ * The groups that need an operator, merged by cause: an unreachable site, or the code of the worst problem. @param
+ * {any[]} groups
+ */
 function causes(groups) {
   const cause = group => group.health.unreachableSites.length ? `site ${group.health.unreachableSites[0]}` : group.problems[0]?.code;
   const affected = groups.filter(group => ['down', 'degraded', 'not-adopted', 'observed'].includes(colour(group))).sort(byUrgency);
@@ -103,13 +106,18 @@ const switchItem = entry => html`<li>
   <span class="number ${entry.outcome === 'in-progress' ? 'state switching' : ''}">${entry.outcome === 'in-progress' ? `➜ ${duration(Math.max(0, fleetStatus().data.timestampMillis - (entry.outage?.startedAtMillis ?? entry.startedAtMillis)))}` : outageTotal(entry)}</span>
   <span class="cause">${entry.origin.cause}</span></li>`;
 
-/** Sets a cell's link and tooltip on hover. Creating a thousand links up front is slower than rendering the rest of the page. @param {any[]} siteGroups */
+/**
+ * Sets a cell's link and tooltip on hover. Creating a thousand links up front is slower than rendering the rest of the
+ * page. @param {any[]} siteGroups
+ */
 const linkCell = siteGroups => event => {
   const group = siteGroups[[...event.currentTarget.children].indexOf(event.target)];
   if (group) Object.assign(event.target, {href: pathOf(group), title: group.name, tabIndex: -1});
 };
 
-/** One cell per group, grouped by site. Keyboard and screen reader users have the table instead. @param {any[]} groups */
+/**
+ * One cell per group, grouped by site. Keyboard and screen reader users have the table instead. @param {any[]} groups
+ */
 const map = groups => [...Map.groupBy(groups, group => group.site)].sort(([a], [b]) => a < b ? -1 : 1).map(([site, siteGroups]) => html`<section class="site">
   <h3>${site ? html`<a href=${sitePath(site)}>${site}</a>` : 'not adopted'} ${siteGroups.length}</h3>
   <div class="map" aria-hidden="true" @pointermove=${linkCell(siteGroups)} @pointerdown=${linkCell(siteGroups)}>${siteGroups.map(group => colour(group) === 'ok' ? HEALTHY_CELL : html`<a class=${colour(group)}>${stateOf(group.state).symbol}</a>`)}</div></section>`);

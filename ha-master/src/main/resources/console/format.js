@@ -24,7 +24,9 @@ export const stateOf = state => STATES[state] ?? {symbol: '?', singular: state, 
 /** @param {string} state */
 export const rank = state => RANKS.indexOf(state);
 
-/** A number with its noun: 1 group, 2 groups. @param {number} number @param {string} singular @param {string} [plural] */
+/**
+ * A number with its noun: 1 group, 2 groups. @param {number} number @param {string} singular @param {string} [plural]
+ */
 export const count = (number, singular, plural = `${singular}s`) => `${number} ${number === 1 ? singular : plural}`;
 
 /** Formats a duration. @param {number | null} ms null if unknown */
@@ -39,10 +41,16 @@ export function duration(ms) {
   return `${Math.floor(rounded / large)} ${largeUnit}${rounded % large ? ` ${rounded % large / small} ${smallUnit}` : ''}`;
 }
 
-/** Formats the age of a timestamp, relative to the time of the response that contains it. @param {number} ms @param {number} nowMillis */
+/**
+ * Formats the age of a timestamp, relative to the time of the response that contains it. @param {number} ms @param
+ * {number} nowMillis
+ */
 export const ago = (ms, nowMillis) => nowMillis - ms < 1_000 ? 'just now' : `${duration(Math.round((nowMillis - ms) / 1_000) * 1_000)} ago`;
 
-/** A part of an outage; a dash if it is unknown or does not apply. @param {number | null} ms @param {boolean} [lowerBound] */
+/**
+ * A part of an outage; a dash if it is unknown or does not apply. @param {number | null} ms @param {boolean}
+ * [lowerBound]
+ */
 export const outageDuration = (ms, lowerBound) => ms == null ? '–' : `${lowerBound ? '≥ ' : ''}${duration(ms)}`;
 
 /** A switch's time without writes; its outcome if it has not ended the outage. @param {any} entry */
@@ -67,7 +75,10 @@ export const masterSymbol = master => ({leader: '★ ', unreachable: '✕ '})[ma
 /** @param {number} ms */
 export const iso = ms => new Date(ms).toISOString();
 
-/** Formats a timestamp in UTC, with the local time as its tooltip. @param {number} ms @param {'day' | 'time' | 'millis'} precision */
+/**
+ * Formats a timestamp in UTC, with the local time as its tooltip. @param {number} ms @param {'day' | 'time' | 'millis'}
+ * precision
+ */
 export function timestamp(ms, precision = 'time') {
   const utc = iso(ms);
   const text = precision === 'millis' ? utc.slice(11, 23) : precision === 'time' ? utc.slice(11, 19) : `${utc.slice(0, 10)} ${utc.slice(11, 19)}`;
@@ -81,11 +92,17 @@ const SEVERITIES = {critical: 'down', warning: 'degraded', info: '', acknowledge
 /** @param {any} a @param {any} b */
 export const worstFirst = (a, b) => Object.keys(SEVERITIES).indexOf(a.severity) - Object.keys(SEVERITIES).indexOf(b.severity);
 
-/** Renders a problem from the API. @param {{code: string, severity: string, subject: string, message: string, remedy?: string}} problem */
+/**
+ * Renders a problem from the API. @param {{code: string, severity: string, subject: string, message: string, remedy?:
+ * string}} problem
+ */
 export const problem = ({code, severity, subject, message, remedy}) => html`<span class="message"><b class="state ${SEVERITIES[severity]}">${severity}</b>
   <code title="hactl explain ${code}">${code}</code> ${subject && `${subject}: `}${message}</span> ${remedy ? html`<span class="remedy">${remedy}</span>` : nothing}`;
 
-/** Lists problems; those that differ only in their subject share a line. @param {any[]} all @param {(problem: any) => any} [action] returns a problem's button */
+/**
+ * Lists problems; those that differ only in their subject share a line. @param {any[]} all @param {(problem: any) =>
+ * any} [action] returns a problem's button
+ */
 const folded = (all, action) => html`<ul class="problems">${[...Map.groupBy(all, item => [item.severity, item.code, item.message, item.remedy].join()).values()].map(same =>
   html`<li>${problem({...same[0], subject: same.map(item => item.subject).join(', ')})}${action?.(same[0])}</li>`)}</ul>`;
 
@@ -120,7 +137,8 @@ export const queryParam = name => new URLSearchParams(location.search).get(name)
  * A table that scrolls horizontally on a phone.
  *
  * @param {string} title for screen readers
- * @param {string[]} headers a leading # marks a numeric column, a leading ~ a text column; the header 'Actions' is hidden
+ * @param {string[]} headers a leading # marks a numeric column, a leading ~ a text column; the header 'Actions' is
+ *     hidden
  * @param {any[][]} rows
  * @param {boolean} [stacked] true if the cells need no headers, so that a phone can stack them
  */
@@ -137,5 +155,7 @@ export const MAX_ROWS = 200;
 /** Reports the number of omitted rows. @param {number} total @param {string} hint where to find them */
 export const omittedRows = (total, hint) => total > MAX_ROWS ? html`<p class="muted">${total - MAX_ROWS} more: ${hint}.</p>` : nothing;
 
-/** The placeholder for a view whose data has not loaded. @param {{error: string | null}} resource @param {string} name */
+/**
+ * The placeholder for a view whose data has not loaded. @param {{error: string | null}} resource @param {string} name
+ */
 export const placeholder = (resource, name) => html`<p class="loading" role="status">${resource.error ?? `Loading ${name} …`}</p>`;

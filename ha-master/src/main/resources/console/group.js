@@ -27,7 +27,9 @@ function describe(member) {
   return member.healthy ? `${member.writes.ackRole === 'sync' ? 'sync ' : ''}${member.role}, ${duration(member.replication.lagMillis)} behind` : `${member.role}, ${member.state}`;
 }
 
-/** The sites side by side, with the primary on top. A line connects each source to its replicas. @param {any[]} members */
+/**
+ * The sites side by side, with the primary on top. A line connects each source to its replicas. @param {any[]} members
+ */
 function topology(members) {
   // A phone shows only one and a half columns, so the primary's site comes first.
   const primaries = isNarrow() ? members.filter(member => member.role === 'primary') : [];
@@ -63,7 +65,10 @@ function topology(members) {
   </svg>`;
 }
 
-/** The commands for one member, collapsed so that the buttons do not crowd out the data. @param {any} group @param {any} member */
+/**
+ * The commands for one member, collapsed so that the buttons do not crowd out the data. @param {any} group @param {any}
+ * member
+ */
 function memberMenu(group, member) {
   const subject = {group: group.name, member: member.name, epoch: group.epoch};
   if (group.state === 'observed' || (member.role === 'primary' && group.phase === 'steady')) return nothing;
@@ -107,7 +112,10 @@ function settings({name, settings: {policy, trafficClasses: classes}, guarantees
 const switches = (name, log) => html`<h2>Switches</h2><ul class="list switches">${log?.switches.map(item => html`<li>${timestamp(item.startedAtMillis, 'day')}
   <a href=${groupPath(name, 'switches', item.epoch)}>${item.kind}</a><span>${transition(item)}</span><span class="number">${outageTotal(item)}</span></li>`)}</ul>`;
 
-/** The page for an unknown group: similar names, or the audit log if the group was deleted. @param {string} name @param {any} log */
+/**
+ * The page for an unknown group: similar names, or the audit log if the group was deleted. @param {string} name @param
+ * {any} log
+ */
 function unknown(name, log) {
   const pairs = text => [...text.toLowerCase()].map((_, i, all) => all.slice(i, i + 2).join(''));
   const bigrams = new Set(pairs(name));
@@ -141,7 +149,10 @@ function virtualIps(all) {
     : nothing;
 }
 
-/** @param {{data: any, error: string | null}} history @param {boolean} commitsWait false if the engine's commits never wait */
+/**
+ * @param {{data: any, error: string | null}} history @param {boolean} commitsWait false if the engine's commits never
+ *     wait
+ */
 const charts = (history, commitsWait) => history.data
   ? html`<div class="columns">${chart('Replication lag', history.data, 'lagMillis')}${commitsWait ? chart('Commit wait', history.data, 'commitWaitMillis') : nothing}</div>`
   : placeholder(history, 'the history');

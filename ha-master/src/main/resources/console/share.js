@@ -28,7 +28,8 @@ async function copy(title, text) {
 export const copyButton = (title, text) => html`<button type="button" @click=${() => copy(title, text)}>${copied.title === title ? 'Copied' : title}</button>`;
 
 /**
- * A replication position that copies its full value when clicked. Server UUIDs and replication IDs are cut to 8 digits, and a GTID set to two servers.
+ * A replication position that copies its full value when clicked. Server UUIDs and replication IDs are cut to 8 digits,
+ * and a GTID set to two servers.
  * @param {string} full
  */
 export function position(full) {
@@ -72,7 +73,10 @@ export function pageText() {
   return `${text.trim()}\n\n${pageUrl()}`;
 }
 
-/** The configured links for this member, group or site, or for the fleet if none is given. @param {Record<string, string>} subject */
+/**
+ * The configured links for this member, group or site, or for the fleet if none is given. @param {Record<string,
+ * string>} subject
+ */
 export function links(subject) {
   const narrowest = names => ['member', 'group', 'site'].find(name => names.includes(name));
   return Object.entries(caller()?.links ?? {}).map(([title, link]) => {

@@ -30,7 +30,10 @@ export function sites() {
     ${masterSites.length ? html`<p>Only masters are in ${masterSites.map((name, i) => html`${i ? ', ' : ''}<a href=${sitePath(name)}>${name}</a>`)}.</p>` : nothing}`;
 }
 
-/** The problems of the site's members, and of the groups whose primary is in the site. Those with the same code share one entry. @param {string} site */
+/**
+ * The problems of the site's members, and of the groups whose primary is in the site. Those with the same code share
+ * one entry. @param {string} site
+ */
 function siteProblems(site) {
   const all = (fleetStatus().data?.groups ?? []).flatMap(group => group.problems
     .filter(({subject}) => (group.health.problemSites[subject] ?? group.site) === site).map(item => ({...item, group: group.name}))).sort(worstFirst);

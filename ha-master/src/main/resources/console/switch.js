@@ -7,14 +7,20 @@ import {groupRecords} from './dns.js';
 import {copyButton, links, pageUrl, withPositions} from './share.js';
 import {PHASES, duration, groupLink, isNarrow, iso, outageText, outageTotal, placeholder, table, timestamp, transition} from './format.js';
 
-/** The timeline's width, the left offset of its bars, and the space for the last duration label. A phone omits the start times. */
+/**
+ * The timeline's width, the left offset of its bars, and the space for the last duration label. A phone omits the start
+ * times.
+ */
 const DESKTOP = {width: 920, left: 230, right: 70};
 const PHONE = {width: 350, left: 140, right: 56};
 const ROW_HEIGHT = 26;
 /** A phase with a larger share of the total time is compressed, so that short phases remain visible. */
 const MAX_SHARE = 0.75;
 
-/** The phases as the leader measured them, or else the intervals between log entries. @param {any} entry @param {any} live the group, while the switch runs */
+/**
+ * The phases as the leader measured them, or else the intervals between log entries. @param {any} entry @param {any}
+ * live the group, while the switch runs
+ */
 function bars(entry, live) {
   const since = ms => Math.max(0, ms - entry.events[0].timestampMillis);
   const steps = entry.events;

@@ -9,8 +9,8 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 
 /**
- * grpc-java's health service at port 50051, and with TLS at 50052. Arguments: the address, and a directory with cert.pem and
- * key.pem. The service shop.Cart is not serving while that directory has a file named down.
+ * grpc-java's health service at port 50051, and with TLS at 50052. Arguments: the address, and a directory with
+ * cert.pem and key.pem. The service shop.Cart is not serving while that directory has a file named down.
  */
 public class GrpcServer {
     public static void main(String[] args) throws Exception {

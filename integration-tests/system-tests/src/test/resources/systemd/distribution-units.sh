@@ -1,6 +1,6 @@
-# The steps of DistributionUnitsIT, run as root in the systemd container. There is one group for each engine. Its member "a" runs under the
-# distribution's unit, and every agent under ha-agent@.service with the drop-in of docs/how-to/install.md.
-# Needs MYSQLD (the server's program) and ES_HOME.
+# The steps of DistributionUnitsIT, run as root in the systemd container. There is one group for each engine. Its member
+# "a" runs under the distribution's unit, and every agent under ha-agent@.service with the drop-in of
+# docs/how-to/install.md. Needs MYSQLD (the server's program) and ES_HOME.
 # shellcheck shell=bash
 set -eEu
 trap 'echo "failed: $BASH_COMMAND" >&2' ERR
@@ -143,7 +143,8 @@ CONF
   agent redis b 127.0.0.2:6380 7404 redis ReadWritePaths=/var/lib/redis 'credentials-file: redis-ha_agent.yaml'
 }
 
-# Debian's stable release has no MySQL package. This unit starts the server in the same way as the one in Debian unstable.
+# Debian's stable release has no MySQL package. This unit starts the server in the same way as the one in Debian
+# unstable.
 set_up_mysql() {
   install -d -o mysql -g mysql /var/lib/mysql-community
   cat $samples/mysql-fenced.cnf - >/etc/mysql-community.cnf <<CONF

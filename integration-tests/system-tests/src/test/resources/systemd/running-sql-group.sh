@@ -1,5 +1,6 @@
-# The replication group that ProtectRunningSqlGroupIT starts from, as an operator would have set it up. Only what replication needs differs
-# from the defaults. Usage, as root on db-N: bash running-sql-group.sh mariadb|mysql|populate|replicate N [LOG-DIRECTORY/]
+# The replication group that ProtectRunningSqlGroupIT starts from, as an operator would have set it up. Only what
+# replication needs differs from the defaults. Usage, as root on db-N: bash running-sql-group.sh
+# mariadb|mysql|populate|replicate N [LOG-DIRECTORY/]
 # shellcheck shell=bash
 set -eu
 n=$2
@@ -52,7 +53,8 @@ CREATE DATABASE shop;
 CREATE TABLE shop.orders (id BIGINT PRIMARY KEY);
 GRANT INSERT ON shop.* TO app;
 SQL
-    # The dormant event would delete every write. MariaDB's scheduler is off by default; MySQL's is on, so the event itself is disabled.
+    # The dormant event would delete every write. MariaDB's scheduler is off by default; MySQL's is on, so the event
+    # itself is disabled.
     state=$(mariadb -Ne "SELECT IF(@@event_scheduler='ON', 'DISABLE', 'ENABLE')")
     mariadb -e "CREATE EVENT shop.purge_orders ON SCHEDULE EVERY 1 SECOND $state DO DELETE FROM shop.orders"
     ;;

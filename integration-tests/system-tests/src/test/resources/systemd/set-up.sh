@@ -1,4 +1,5 @@
-# Installs a master and one MariaDB agent, following docs/tutorials/first-mysql-group.md and docs/how-to/install.md. Run as root in the systemd container.
+# Installs a master and one MariaDB agent, following docs/tutorials/first-mysql-group.md and docs/how-to/install.md. Run
+# as root in the systemd container.
 # shellcheck shell=bash
 set -eu
 dpkg --install /srv/*.deb

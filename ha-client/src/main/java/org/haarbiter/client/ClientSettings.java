@@ -15,7 +15,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** The validated URL and properties of a connection. A property overrides the URL's parameter. No error quotes the URL, which may hold a password. */
+/**
+ * The validated URL and properties of a connection. A property overrides the URL's parameter. No error quotes the URL,
+ * which may hold a password.
+ */
 final class ClientSettings {
     static final List<String> NAMES =
             List.of("haMasters", "haGroup", "haPassword", "haCaFile", "haWaitMillis", "haCommitTable");
@@ -26,7 +29,10 @@ final class ClientSettings {
     /** The {@code sentinel} port that {@code ha-master init} chooses. */
     private static final int MASTER_PORT = 7601;
 
-    /** Longer than a failover that waits for the lease of the default timing profile, and shorter than HikariCP's timeout. */
+    /**
+     * Longer than a failover that waits for the lease of the default timing profile, and shorter than HikariCP's
+     * timeout.
+     */
     private static final String DEFAULT_WAIT_MILLIS = "10000";
 
     final Driver driver;

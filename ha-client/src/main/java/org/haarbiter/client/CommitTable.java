@@ -7,12 +7,13 @@ import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Finds out whether a commit whose response was lost has succeeded. Each connection has one row in a table, and each of its transactions
- * writes a new number there before it commits. For one thread at a time.
+ * Finds out whether a commit whose response was lost has succeeded. Each connection has one row in a table, and each of
+ * its transactions writes a new number there before it commits. For one thread at a time.
  *
- * <p>The answer is read only after another write to that row has been acknowledged. That write waits for the transaction's lock, so the
- * transaction has ended if it ran on the same server. And in a lossless group every later primary has that write, and so the same history
- * before it. A replaced primary gives no answer, because no replica acknowledges its writes.
+ * <p>The answer is read only after another write to that row has been acknowledged. That write waits for the
+ * transaction's lock, so the transaction has ended if it ran on the same server. And in a lossless group every later
+ * primary has that write, and so the same history before it. A replaced primary gives no answer, because no replica
+ * acknowledges its writes.
  */
 final class CommitTable {
     enum Outcome {
@@ -83,7 +84,10 @@ final class CommitTable {
         }
     }
 
-    /** Records that a marked transaction has committed. The first one has added a row, so it removes those of connections that are gone. */
+    /**
+     * Records that a marked transaction has committed. The first one has added a row, so it removes those of
+     * connections that are gone.
+     */
     void onCommitted(ServerConnection server) {
         boolean added = !hasRow;
         hasRow = true;
@@ -114,7 +118,10 @@ final class CommitTable {
         }
     }
 
-    /** The outcome of the last marked transaction. Waits for up to {@code haWaitMillis}, and adds its last error to the commit's. */
+    /**
+     * The outcome of the last marked transaction. Waits for up to {@code haWaitMillis}, and adds its last error to the
+     * commit's.
+     */
     Outcome resolve(SQLException commitError) {
         PrimaryConnector connector =
                 new PrimaryConnector(settings, router, server -> server.jdbc().setAutoCommit(true));

@@ -19,13 +19,15 @@ import org.jspecify.annotations.Nullable;
 /**
  * What this process knows of one group's primary, and its connections and transactions there. Thread-safe.
  *
- * <p>Invariant: a route is used only if no later one has been seen, and while a master that belongs to a quorum reports it. Otherwise
- * the connections are left alone, as if there were no client.
+ * <p>Invariant: a route is used only if no later one has been seen, and while a master that belongs to a quorum reports
+ * it. Otherwise the connections are left alone, as if there were no client.
  */
 final class GroupRouter {
     private static final System.Logger LOG = System.getLogger(GroupRouter.class.getName());
 
-    /** How long the first connections wait for a master. It allows for a TLS handshake in a JVM that has just started. */
+    /**
+     * How long the first connections wait for a master. It allows for a TLS handshake in a JVM that has just started.
+     */
     private static final long FIRST_ROUTE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
@@ -110,7 +112,10 @@ final class GroupRouter {
         }
     }
 
-    /** The master's earlier route is outdated, and the new one cannot be followed. So the master vouches for none until its next one. */
+    /**
+     * The master's earlier route is outdated, and the new one cannot be followed. So the master vouches for none until
+     * its next one.
+     */
     void onUnknownState(MasterLink link, String state) {
         LOG.log(
                 Level.WARNING,
@@ -169,7 +174,10 @@ final class GroupRouter {
         return locked(() -> newest != null && newest.lossless);
     }
 
-    /** Waits for up to this time, unless the {@link #current} route is no longer the given one, or has just become writable. */
+    /**
+     * Waits for up to this time, unless the {@link #current} route is no longer the given one, or has just become
+     * writable.
+     */
     @SuppressWarnings({"ReferenceEquality", "WaitNotInLoop"})
     void pause(@Nullable PrimaryRoute seen, long nanos) throws SQLException {
         lock.lock();
@@ -187,8 +195,8 @@ final class GroupRouter {
     }
 
     /**
-     * True if the primary of this route has become writable. The masters announce that only after the first writes, so the connections
-     * take turns to ask the server.
+     * True if the primary of this route has become writable. The masters announce that only after the first writes, so
+     * the connections take turns to ask the server.
      */
     boolean isPromoted(PrimaryRoute route, ServerConnection connection) throws SQLException {
         if (locked(this::takeTurn) && locked(() -> writableEpoch < route.epoch) && connection.isWritable()) {
@@ -204,7 +212,10 @@ final class GroupRouter {
         return due;
     }
 
-    /** Tracks a connection from before its first packet. Returns the epoch of the newest known primary, or 0 if none is known. */
+    /**
+     * Tracks a connection from before its first packet. Returns the epoch of the newest known primary, or 0 if none is
+     * known.
+     */
     long register(ServerConnection connection) {
         return locked(() -> {
             connections.add(connection);
@@ -240,7 +251,10 @@ final class GroupRouter {
         }
     }
 
-    /** True if this thread may begin a transaction. One that is nested in another must not wait for a drain, which waits for the outer one. */
+    /**
+     * True if this thread may begin a transaction. One that is nested in another must not wait for a drain, which waits
+     * for the outer one.
+     */
     boolean admits(PrimaryRoute route) {
         return !route.holdsTransactions()
                 || (route.state == PrimaryRoute.State.DRAINING

@@ -7,7 +7,10 @@ import org.jspecify.annotations.Nullable;
 import org.mariadb.jdbc.Configuration;
 import org.mariadb.jdbc.util.ConfigurableSocketFactory;
 
-/** Connects MariaDB Connector/J to the server that {@link HaDriver} has chosen. The driver still verifies the URL's host name. For one connection. */
+/**
+ * Connects MariaDB Connector/J to the server that {@link HaDriver} has chosen. The driver still verifies the URL's host
+ * name. For one connection.
+ */
 public final class MariadbSocketFactory extends ConfigurableSocketFactory {
     private @Nullable String server;
     private int connectMillis;

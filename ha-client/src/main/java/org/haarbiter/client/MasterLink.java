@@ -24,7 +24,10 @@ import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
 
-/** The connection to one master's Sentinel port, on a thread of its own. The master's {@code RouteFeed} defines the messages. Thread-safe. */
+/**
+ * The connection to one master's Sentinel port, on a thread of its own. The master's {@code RouteFeed} defines the
+ * messages. Thread-safe.
+ */
 final class MasterLink implements Runnable {
     private static final System.Logger LOG = System.getLogger(MasterLink.class.getName());
 
@@ -39,7 +42,10 @@ final class MasterLink implements Runnable {
 
     private static final int MAX_LINE_BYTES = 1_024;
 
-    /** Far more than this release's messages need, because later masters may add to them. A message then has at most 1 MB. */
+    /**
+     * Far more than this release's messages need, because later masters may add to them. A message then has at most 1
+     * MB.
+     */
     private static final int MAX_FIELDS = 256;
 
     private static final int MAX_FIELD_BYTES = 4_096;

@@ -10,8 +10,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Watches all masters of an arbiter cluster for all groups that this process uses. One master would not do, because it may be lost
- * together with a primary. Thread-safe.
+ * Watches all masters of an arbiter cluster for all groups that this process uses. One master would not do, because it
+ * may be lost together with a primary. Thread-safe.
  */
 final class MasterWatcher {
     /** The threads outlast the last connection for this long, for applications without a pool. */

@@ -7,7 +7,10 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 
-/** Connects Connector/J to the server that {@link HaDriver} has chosen. The driver still verifies the URL's host name. For one connection. */
+/**
+ * Connects Connector/J to the server that {@link HaDriver} has chosen. The driver still verifies the URL's host name.
+ * For one connection.
+ */
 public final class MysqlSocketFactory extends StandardSocketFactory {
     /** For Connector/J. */
     public MysqlSocketFactory() {}

@@ -9,7 +9,10 @@ import java.sql.SQLTransientConnectionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Holds one connection to a group's primary, and replaces it after a switch. For one thread at a time; any thread may abort it. */
+/**
+ * Holds one connection to a group's primary, and replaces it after a switch. For one thread at a time; any thread may
+ * abort it.
+ */
 final class PrimaryConnector {
     /** Prepares the session of a new connection. */
     interface Initializer {
@@ -50,10 +53,11 @@ final class PrimaryConnector {
     }
 
     /**
-     * Waits until no switch is in progress, and returns a connection to the primary. The caller must call {@link GroupRouter#end} when
-     * its transaction is over.
+     * Waits until no switch is in progress, and returns a connection to the primary. The caller must call
+     * {@link GroupRouter#end} when its transaction is over.
      *
-     * @param writable true to also wait while the primary is read-only without a switch, when it could otherwise serve reads
+     * @param writable true to also wait while the primary is read-only without a switch, when it could otherwise serve
+     *     reads
      */
     ServerConnection begin(boolean writable, long deadline) throws SQLException {
         long startNanos = System.nanoTime();
@@ -118,7 +122,10 @@ final class PrimaryConnector {
         return current;
     }
 
-    /** Prefers the last known primary: the name may be cached from before a switch, and its DNS servers may be the masters. */
+    /**
+     * Prefers the last known primary: the name may be cached from before a switch, and its DNS servers may be the
+     * masters.
+     */
     private ServerConnection openWithoutRoute(long deadline) throws SQLException {
         Endpoint last = router.lastPrimary();
         SQLException lastFailure = null;

@@ -10,7 +10,10 @@ import java.util.Date;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/** A call of a JDBC method that can be made again on another connection. It copies the arguments that the application may reuse. Immutable. */
+/**
+ * A call of a JDBC method that can be made again on another connection. It copies the arguments that the application
+ * may reuse. Immutable.
+ */
 final class RecordedCall {
     private final Method method;
     private final Object[] arguments;

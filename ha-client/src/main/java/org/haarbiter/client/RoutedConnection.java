@@ -15,10 +15,11 @@ import org.haarbiter.client.SqlEffect.Kind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The application's connection. A pool keeps it through a switch, so it moves to the new primary between two transactions. For one thread at
- * a time; any thread may close or abort it.
+ * The application's connection. A pool keeps it through a switch, so it moves to the new primary between two
+ * transactions. For one thread at a time; any thread may close or abort it.
  *
- * <p>Invariant: a transaction runs on one server, and a statement is sent again only if nothing of its first attempt can be committed.
+ * <p>Invariant: a transaction runs on one server, and a statement is sent again only if nothing of its first attempt
+ * can be committed.
  */
 final class RoutedConnection extends JdbcProxy {
     /** A call of the server's driver. */
@@ -27,7 +28,9 @@ final class RoutedConnection extends JdbcProxy {
         Object on(ServerConnection server) throws SQLException;
     }
 
-    /** Allows for two switches in a row. MySQL also uses the code of its read-only error for {@code secure_file_priv}. */
+    /**
+     * Allows for two switches in a row. MySQL also uses the code of its read-only error for {@code secure_file_priv}.
+     */
     private static final int MAX_ATTEMPTS = 3;
 
     private final ClientSettings settings;
@@ -159,7 +162,9 @@ final class RoutedConnection extends JdbcProxy {
         return statement.as(method.getReturnType());
     }
 
-    /** Makes a call that changes no data, on the existing connection if there is one. If that is lost, it uses the next. */
+    /**
+     * Makes a call that changes no data, on the existing connection if there is one. If that is lost, it uses the next.
+     */
     @Nullable
     Object callIdempotent(Call call) throws SQLException {
         long deadline = connector.deadline();
@@ -341,7 +346,10 @@ final class RoutedConnection extends JdbcProxy {
         }
     }
 
-    /** For a call that would do nothing on a new connection, such as a commit outside a transaction, and so waits for no primary. */
+    /**
+     * For a call that would do nothing on a new connection, such as a commit outside a transaction, and so waits for no
+     * primary.
+     */
     private @Nullable Object callIfConnected(Call call) throws SQLException {
         return connector.existing() == null && !isClosed() ? null : callIdempotent(call);
     }

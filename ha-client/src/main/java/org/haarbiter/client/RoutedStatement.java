@@ -11,7 +11,10 @@ import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** A statement that is created again, with its options, parameters and batch, when its connection has moved. Any thread may cancel it. */
+/**
+ * A statement that is created again, with its options, parameters and batch, when its connection has moved. Any thread
+ * may cancel it.
+ */
 final class RoutedStatement extends JdbcProxy {
     private final RoutedConnection connection;
     private final Object connectionProxy;

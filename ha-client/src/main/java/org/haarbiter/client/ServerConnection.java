@@ -14,13 +14,14 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A connection of the server's driver, with its socket. Any thread may close it. The socket is closed directly, because a driver's own
- * methods wait for a running statement or send {@code KILL}, which completes an unacknowledged commit on MariaDB.
+ * A connection of the server's driver, with its socket. Any thread may close it. The socket is closed directly, because
+ * a driver's own methods wait for a running statement or send {@code KILL}, which completes an unacknowledged commit on
+ * MariaDB.
  */
 final class ServerConnection {
     /**
-     * The driver property with the server's address. A driver cancels a statement on a second connection with the same properties,
-     * which must reach the same server: elsewhere it would kill an unrelated session.
+     * The driver property with the server's address. A driver cancels a statement on a second connection with the same
+     * properties, which must reach the same server: elsewhere it would kill an unrelated session.
      */
     static final String SERVER_PROPERTY = "haServer";
 
@@ -96,7 +97,10 @@ final class ServerConnection {
         return Objects.requireNonNull(connection);
     }
 
-    /** True if this route replaces the server. A connection from before the first route may reach the primary by a proxy or a virtual IP. */
+    /**
+     * True if this route replaces the server. A connection from before the first route may reach the primary by a proxy
+     * or a virtual IP.
+     */
     boolean isSupersededBy(PrimaryRoute route) {
         if (epoch == 0 && route.state == PrimaryRoute.State.STEADY) {
             epoch = route.epoch;

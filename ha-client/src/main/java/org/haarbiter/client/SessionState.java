@@ -10,7 +10,8 @@ import org.haarbiter.client.SqlEffect.Kind;
 /**
  * What a session has on its server. Not thread-safe.
  *
- * <p>Invariant: if {@link #isMovable}, a new connection on which {@link #restore} has run is equivalent. In doubt, a transaction is open.
+ * <p>Invariant: if {@link #isMovable}, a new connection on which {@link #restore} has run is equivalent. In doubt, a
+ * transaction is open.
  */
 final class SessionState {
     /** An application that sets more distinct values does so with its data, and no longer to configure the session. */
@@ -83,12 +84,17 @@ final class SessionState {
         inTransaction |= !autoCommit;
     }
 
-    /** An error such as a deadlock ends the server's transaction. In auto-commit mode, each later statement then commits automatically. */
+    /**
+     * An error such as a deadlock ends the server's transaction. In auto-commit mode, each later statement then commits
+     * automatically.
+     */
     void onServerError() {
         partlyCommitted |= inTransaction && autoCommit;
     }
 
-    /** Changes whenever the default database may have. A driver may bind a statement to the one in which it was created. */
+    /**
+     * Changes whenever the default database may have. A driver may bind a statement to the one in which it was created.
+     */
     int databaseVersion() {
         return databaseVersion;
     }
@@ -123,7 +129,10 @@ final class SessionState {
         }
     }
 
-    /** Throws if a statement asks for a result that stayed on an earlier connection. The server would answer with 0 or NULL. */
+    /**
+     * Throws if a statement asks for a result that stayed on an earlier connection. The server would answer with 0 or
+     * NULL.
+     */
     void requireResults(List<SqlEffect> effects, ServerConnection server) throws SQLException {
         if (effects.isEmpty()) {
             return;

@@ -6,7 +6,10 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.MapPropertySource;
 
-/** Makes {@link HaDriver} the default driver for its URLs in Spring Boot, which only knows a fixed list of URL prefixes. Stateless. */
+/**
+ * Makes {@link HaDriver} the default driver for its URLs in Spring Boot, which only knows a fixed list of URL prefixes.
+ * Stateless.
+ */
 public final class SpringDriverInitializer implements ApplicationContextInitializer<ConfigurableApplicationContext> {
     /** For Spring Boot. */
     public SpringDriverInitializer() {}

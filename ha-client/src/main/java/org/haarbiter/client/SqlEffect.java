@@ -6,8 +6,9 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * What a statement does to its session, as far as its text shows. The drivers do not reliably expose the server's transaction flag, and
- * no server reports all session state. Whatever is not recognized counts as {@link Kind#OTHER}. Immutable.
+ * What a statement does to its session, as far as its text shows. The drivers do not reliably expose the server's
+ * transaction flag, and no server reports all session state. Whatever is not recognized counts as {@link Kind#OTHER}.
+ * Immutable.
  */
 final class SqlEffect {
     enum Kind {
@@ -52,7 +53,10 @@ final class SqlEffect {
 
     final Kind kind;
 
-    /** True if it leaves state that another connection cannot be given: a user variable, a temporary table or a named lock. */
+    /**
+     * True if it leaves state that another connection cannot be given: a user variable, a temporary table or a named
+     * lock.
+     */
     final boolean pins;
 
     final boolean changesDatabase;
@@ -124,7 +128,10 @@ final class SqlEffect {
                 : Kind.OTHER;
     }
 
-    /** The text in upper case with single spaces, without comments, and with one apostrophe for each string or quoted name. */
+    /**
+     * The text in upper case with single spaces, without comments, and with one apostrophe for each string or quoted
+     * name.
+     */
     private static String codeOf(String sql) {
         StringBuilder code = new StringBuilder();
         int i = 0;

@@ -23,7 +23,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** The client works with the masters of each release, and with later ones. RouteFeedFormatTest checks the same sessions on a master. */
+/**
+ * The client works with the masters of each release, and with later ones. RouteFeedFormatTest checks the same sessions
+ * on a master.
+ */
 class ClientFormatTest {
     private static final String ADVICE =
             "The code is incompatible with %s. Keep the released format working: this file may be edited only while its"

@@ -22,7 +22,10 @@ import org.haarbiter.common.docs.MetricsPage;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/** Checks the metrics reference and the alert rules against the registered metrics. {@code -Ddocs.rewrite=true} updates the page. */
+/**
+ * Checks the metrics reference and the alert rules against the registered metrics. {@code -Ddocs.rewrite=true} updates
+ * the page.
+ */
 class MemberMetricsPageTest {
     private static final GeneratedPage PAGE = new GeneratedPage("member-service/metrics.md");
     private static final Path SOURCES = Path.of("src", "main", "java");

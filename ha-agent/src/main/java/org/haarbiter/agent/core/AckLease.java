@@ -4,8 +4,9 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.Leases;
 
 /**
- * Decides when a sync replica has been out of touch for so long that the leader may have dropped it from the sync set. It keeps sending acks
- * without masters as long as it receives from its source, because the leader drops no replica that the primary still counts. Not thread-safe.
+ * Decides when a sync replica has been out of touch for so long that the leader may have dropped it from the sync set.
+ * It keeps sending acks without masters as long as it receives from its source, because the leader drops no replica
+ * that the primary still counts. Not thread-safe.
  */
 final class AckLease {
     private final long leaseNanos;

@@ -64,8 +64,8 @@ final class AckTracker {
     }
 
     /**
-     * True if a {@link Step.ReleaseCommits} must start now. The delay doubles while the same stall lasts, because each attempt on MySQL
-     * may leave one more session waiting.
+     * True if a {@link Step.ReleaseCommits} must start now. The delay doubles while the same stall lasts, because each
+     * attempt on MySQL may leave one more session waiting.
      */
     boolean startRelease(Observation server, String replicated, long nowNanos) {
         if (server.waitingMillis() == 0) {

@@ -258,8 +258,8 @@ public final class AgentCore {
     }
 
     /**
-     * The interval at which the server must be probed in addition, so that stalled commits and a broken log are detected early,
-     * in ns; 0 unless it is the writable primary and no step is running.
+     * The interval at which the server must be probed in addition, so that stalled commits and a broken log are
+     * detected early, in ns; 0 unless it is the writable primary and no step is running.
      */
     public long stallProbeIntervalNanos() {
         Goal currentGoal = goal;
@@ -309,14 +309,16 @@ public final class AgentCore {
     }
 
     /**
-     * The marker by which this member's next agent recognizes replication that an operator has stopped; empty to leave the stored marker
-     * unchanged.
+     * The marker by which this member's next agent recognizes replication that an operator has stopped; empty to leave
+     * the stored marker unchanged.
      */
     public String replicationMarker() {
         return reconciler.externalStops().marker();
     }
 
-    /** True if an operator has stopped the receiver of a replica whose agent has left this {@link #replicationMarker}. */
+    /**
+     * True if an operator has stopped the receiver of a replica whose agent has left this {@link #replicationMarker}.
+     */
     public static boolean isReceiverStoppedExternally(String marker, Observation server) {
         return ExternalStopTracker.isReceiverStoppedExternally(marker, server);
     }
@@ -452,7 +454,9 @@ public final class AgentCore {
         }
     }
 
-    /** Stops enforcing a role, and leaves the server as it is. The agent then behaves as if it had never been adopted. */
+    /**
+     * Stops enforcing a role, and leaves the server as it is. The agent then behaves as if it had never been adopted.
+     */
     private void onRelease(HeartbeatResponse response, long nowNanos) {
         Goal release = response.goal();
         // A restored log may repeat a release that a later adoption has superseded. A running step, above all a fence,
@@ -471,8 +475,9 @@ public final class AgentCore {
     }
 
     /**
-     * How much longer the leader counts as responding to this primary, in ns; 0 for another role. The contact outlasts one lost heartbeat.
-     * Like a lease, it counts from the sending of the heartbeat, so a response that a pause has delayed proves nothing.
+     * How much longer the leader counts as responding to this primary, in ns; 0 for another role. The contact outlasts
+     * one lost heartbeat. Like a lease, it counts from the sending of the heartbeat, so a response that a pause has
+     * delayed proves nothing.
      */
     public long leaderContactNanos(int heartbeatIntervalMillis, long nowNanos) {
         long sentNanos = heartbeats.respondedSentNanos();
@@ -513,7 +518,10 @@ public final class AgentCore {
         fencing.setLastRenewalBound(nanos);
     }
 
-    /** Makes a replica of this source reconnect: the source's host name has moved, or the account or the TLS options have changed. */
+    /**
+     * Makes a replica of this source reconnect: the source's host name has moved, or the account or the TLS options
+     * have changed.
+     */
     public void onSourceMoved(HostPort source) {
         reconciler.onSourceMoved(source);
     }
@@ -570,14 +578,17 @@ public final class AgentCore {
 
     // The write lease.
 
-    /** Sets the shortest lease within which the watchdog fences the server of a failed agent, in ms. No shorter one is requested. */
+    /**
+     * Sets the shortest lease within which the watchdog fences the server of a failed agent, in ms. No shorter one is
+     * requested.
+     */
     public void setWatchdogLeaseMillis(long millis) {
         watchdogLeaseMillis = millis;
     }
 
     /**
-     * True if the server may accept writes that only this agent would stop, or is about to. Only then must a watchdog replace a hung agent
-     * within the lease. Call before {@link #nextStep}.
+     * True if the server may accept writes that only this agent would stop, or is about to. Only then must a watchdog
+     * replace a hung agent within the lease. Call before {@link #nextStep}.
      */
     public boolean mayNeedFence() {
         return fencing.mayNeedFence(observation(), goal, reconciler.state());
@@ -590,7 +601,9 @@ public final class AgentCore {
                 server, reconciler.state(), reconciler.observedAcks(server, probes.fullResponseNanos()));
     }
 
-    /** True if this agent has enabled writes on a single server that nothing but a fence keeps from acknowledging them. */
+    /**
+     * True if this agent has enabled writes on a single server that nothing but a fence keeps from acknowledging them.
+     */
     public boolean isWritableWithoutAcks() {
         return reconciler.state().writableEpoch() > 0
                 && fencing.fenceGraceNanos() == 0
@@ -602,7 +615,9 @@ public final class AgentCore {
     public enum WriteStatus {
         /** The server has a lease, or the arbiter does not guard it. */
         ALLOWED,
-        /** The server has exited or has shown that it is read-only. It may have executed earlier writes without a lease. */
+        /**
+         * The server has exited or has shown that it is read-only. It may have executed earlier writes without a lease.
+         */
         STOPPED,
         /** The server may be writable, and may have a successor. */
         UNCONFIRMED
@@ -649,7 +664,10 @@ public final class AgentCore {
         return fencing.leaseEndNanos(goal);
     }
 
-    /** How long after a handed-over lease a fence may take, in ns: 0 unless the server has shown that its commits wait for acks. */
+    /**
+     * How long after a handed-over lease a fence may take, in ns: 0 unless the server has shown that its commits wait
+     * for acks.
+     */
     public long handoverGraceNanos() {
         return reconciler.observedAcks(observation(), probes.fullResponseNanos()) > 0 ? fencing.fenceGraceNanos() : 0;
     }
@@ -660,14 +678,18 @@ public final class AgentCore {
         return endNanos == Long.MIN_VALUE ? null : HandedOverLease.of(timeouts, endNanos, handoverGraceNanos());
     }
 
-    /** Sets the previous agent's {@link #handoverGraceNanos}. Call before the first event. Has no effect unless a lease was handed over. */
+    /**
+     * Sets the previous agent's {@link #handoverGraceNanos}. Call before the first event. Has no effect unless a lease
+     * was handed over.
+     */
     public void inheritFenceGrace(long nanos) {
         fencing.inheritFenceGrace(nanos);
     }
 
     /**
-     * True if this process may replace the agent now: the server has no lease to lose, or a graceful stop would interrupt no step, need no
-     * fence, and leave most of a lease to the next agent. The caller must then stop this agent, or ask again.
+     * True if this process may replace the agent now: the server has no lease to lose, or a graceful stop would
+     * interrupt no step, need no fence, and leave most of a lease to the next agent. The caller must then stop this
+     * agent, or ask again.
      *
      * @param successorConnected true if the next agent could renew the lease at once
      */

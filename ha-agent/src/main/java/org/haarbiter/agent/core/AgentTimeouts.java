@@ -17,7 +17,8 @@ package org.haarbiter.agent.core;
  * @param clientEvictionMillis how long a former primary keeps disconnecting its clients after it has become a replica;
  *     0 for never
  * @param minLeaseMillis the shortest lease that the agent requests
- * @param suspicionTimeoutMillis how long a primary's host may be silent before a replica's agent reports that; 0 for never
+ * @param suspicionTimeoutMillis how long a primary's host may be silent before a replica's agent reports that; 0 for
+ *     never
  */
 public record AgentTimeouts(
         int leaseSlackMillis,
@@ -36,7 +37,10 @@ public record AgentTimeouts(
         return nanos(suspicionTimeoutMillis) * 2 / 5;
     }
 
-    /** True if a failed step has run out of time, and was not rejected. Its last statement may time out slightly before the step does. */
+    /**
+     * True if a failed step has run out of time, and was not rejected. Its last statement may time out slightly before
+     * the step does.
+     */
     public static boolean isUsedUp(long timeoutNanos, long elapsedNanos) {
         return elapsedNanos >= timeoutNanos * 9 / 10;
     }

@@ -4,8 +4,8 @@ import org.haarbiter.common.model.report.SwitchoverRequest;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The stop of a primary's server that continues without a switchover. The agent keeps reporting it, so that the leader does not take the exit
- * for a crash.
+ * The stop of a primary's server that continues without a switchover. The agent keeps reporting it, so that the leader
+ * does not take the exit for a crash.
  *
  * @param instance the process that is being stopped
  * @param sinceNanos when the wait for a switchover ended, in local monotonic time
@@ -20,8 +20,8 @@ public record AnnouncedStop(String instance, long sinceNanos) {
     }
 
     /**
-     * The stop that the agent reports; null if there is none. In a reboot the agent stops too, and its request must not make the server's exit
-     * count as a crash.
+     * The stop that the agent reports; null if there is none. In a reboot the agent stops too, and its request must not
+     * make the server's exit count as a crash.
      *
      * @param waiting the stop that is waiting for a switchover
      */

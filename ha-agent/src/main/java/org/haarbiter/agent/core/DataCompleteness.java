@@ -15,7 +15,10 @@ import org.jspecify.annotations.Nullable;
 final class DataCompleteness {
     private final EngineCapabilities capabilities;
     private final String completeInstance;
-    /** The last known {@link Observation#relayLogGeneration}. A new agent knows the one with which the data was last complete. */
+    /**
+     * The last known {@link Observation#relayLogGeneration}. A new agent knows the one with which the data was last
+     * complete.
+     */
     private String relayLogGeneration;
 
     private boolean neverAdopted;
@@ -27,8 +30,8 @@ final class DataCompleteness {
      */
     private boolean mustCatchUp;
     /**
-     * True if this process was told to replicate while its data was incomplete. The engine first recovers the relay log,
-     * which may still complete the data. It then resets that log, so the next process cannot reveal a loss.
+     * True if this process was told to replicate while its data was incomplete. The engine first recovers the relay
+     * log, which may still complete the data. It then resets that log, so the next process cannot reveal a loss.
      */
     private boolean followedIncomplete;
     /** True if the server reported that its restart lost no received data, and it has only been a replica since. */
@@ -41,8 +44,8 @@ final class DataCompleteness {
     private boolean mayHaveWritten;
 
     /**
-     * The received position when the relay log came into doubt; empty once that is applied. A server does not fetch again what it
-     * counts as received, so only its applier shows that those transactions are readable.
+     * The received position when the relay log came into doubt; empty once that is applied. A server does not fetch
+     * again what it counts as received, so only its applier shows that those transactions are readable.
      */
     private String unverifiedPosition = "";
 
@@ -65,7 +68,10 @@ final class DataCompleteness {
     /** True if the server was not receiving when {@link #missingPosition} was read. */
     private boolean missingIsFinal;
 
-    /** True if reaching {@link #missingPosition} proves that the server has everything again. Otherwise it needs a barrier. */
+    /**
+     * True if reaching {@link #missingPosition} proves that the server has everything again. Otherwise it needs a
+     * barrier.
+     */
     private boolean recoverable;
 
     /** True until the current process first responds. */
@@ -204,7 +210,8 @@ final class DataCompleteness {
     /**
      * Processes a probe of a responsive server.
      *
-     * @param goalIsCurrent false if the goal predates a restart or a loss, before which the server may have acknowledged more
+     * @param goalIsCurrent false if the goal predates a restart or a loss, before which the server may have
+     *     acknowledged more
      */
     void onObservation(@Nullable Observation before, Observation current, @Nullable Goal goal, boolean goalIsCurrent) {
         awaitingFirstResponse &= !current.fullResponse();

@@ -5,15 +5,18 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ReplicationThreads;
 
 /**
- * Tells the replication threads that an operator or a tool has stopped from those that the arbiter must start. The server does not record who
- * stopped a thread. So a stop counts as external if the thread has no error, a follow step has succeeded in this server process, and no step
- * since may have stopped that thread. Not thread-safe.
+ * Tells the replication threads that an operator or a tool has stopped from those that the arbiter must start. The
+ * server does not record who stopped a thread. So a stop counts as external if the thread has no error, a follow step
+ * has succeeded in this server process, and no step since may have stopped that thread. Not thread-safe.
  */
 final class ExternalStopTracker {
     /** The threads that no step may have left stopped. */
     private ReplicationThreads settled = ReplicationThreads.NONE;
 
-    /** The external stop that the latest follow step kept. A probe from before its end also shows the stops that it has undone. */
+    /**
+     * The external stop that the latest follow step kept. A probe from before its end also shows the stops that it has
+     * undone.
+     */
     private ReplicationThreads kept = ReplicationThreads.NONE;
 
     private long followedNanos = Long.MIN_VALUE;
@@ -36,7 +39,10 @@ final class ExternalStopTracker {
         inherited = previous;
     }
 
-    /** Call it while the goal is a replica's. A marker of an earlier epoch is void, because a seal may have come before its update. */
+    /**
+     * Call it while the goal is a replica's. A marker of an earlier epoch is void, because a seal may have come before
+     * its update.
+     */
     void update(String instance, long epoch) {
         if (!inherited.isEmpty()) {
             for (ReplicationThreads threads : ReplicationThreads.values()) {
@@ -58,7 +64,10 @@ final class ExternalStopTracker {
                         .anyMatch(threads -> marker.startsWith(threads + " " + server.instance() + " "));
     }
 
-    /** The threads whose stop would be external. The engine applies that to their current state, which a probe may not have seen yet. */
+    /**
+     * The threads whose stop would be external. The engine applies that to their current state, which a probe may not
+     * have seen yet.
+     */
     ReplicationThreads settled() {
         return settled;
     }
@@ -98,7 +107,10 @@ final class ExternalStopTracker {
         followedNanos = nowNanos;
     }
 
-    /** Makes the next follow step start both threads: the server has a new process, or another step takes control of its replication. */
+    /**
+     * Makes the next follow step start both threads: the server has a new process, or another step takes control of its
+     * replication.
+     */
     void reset() {
         settled = ReplicationThreads.NONE;
         kept = ReplicationThreads.NONE;

@@ -45,7 +45,10 @@ final class FencingPolicy {
      */
     private volatile long fenceGraceNanos;
 
-    /** True while the previous agent's observation that commits wait for acks stands in for a probe that shows no settings. */
+    /**
+     * True while the previous agent's observation that commits wait for acks stands in for a probe that shows no
+     * settings.
+     */
     private boolean acksInherited;
 
     /**
@@ -247,7 +250,10 @@ final class FencingPolicy {
         };
     }
 
-    /** The fence for a primary whose writes no proof would cover; null for none. The next promotion restores the server ID. */
+    /**
+     * The fence for a primary whose writes no proof would cover; null for none. The next promotion restores the server
+     * ID.
+     */
     private Step.@Nullable Fence fenceUnprovableWrites(Observation server, Goal goal) {
         if (bypassesAcks(server, goal)) {
             return new Step.Fence(goal.epoch(), LOG_BROKEN);
@@ -318,8 +324,8 @@ final class FencingPolicy {
     }
 
     /**
-     * Sets the deadline of a fence that is due or in progress. A fence that starts late gets no more time, because the masters count on
-     * this deadline.
+     * Sets the deadline of a fence that is due or in progress. A fence that starts late gets no more time, because the
+     * masters count on this deadline.
      *
      * @param requiredAcks the number of acks that the server's commits wait for
      */

@@ -9,7 +9,8 @@ package org.haarbiter.agent.core;
  */
 public record HandedOverLease(long fenceNanos, long killNanos, long killWithAcksNanos) {
     /**
-     * Computes the deadlines. The masters rely only on the end of the grace period, so a slow start of the next agent may use half of it.
+     * Computes the deadlines. The masters rely only on the end of the grace period, so a slow start of the next agent
+     * may use half of it.
      *
      * @param graceNanos see {@link AgentCore#handoverGraceNanos}
      */

@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Decides, on a replica, whether the primary's host is unreachable. It pings the primary's agent. If a pong is late, it
  * opens TCP connections to that agent's port. The host's kernel accepts or refuses those even if the agent is paused,
- * starved of CPU or dead, and each one is a new packet that waits for no retransmission. If they fail, it also tries the
- * server's port. The host is unreachable if nothing responds for the suspicion timeout.
+ * starved of CPU or dead, and each one is a new packet that waits for no retransmission. If they fail, it also tries
+ * the server's port. The host is unreachable if nothing responds for the suspicion timeout.
  *
  * <p>A wrong result can cause a failover, but cannot lose a write. Not thread-safe. Times are local monotonic
  * nanoseconds.
@@ -22,7 +22,10 @@ public final class PrimaryProber {
         PING,
         /** A new TCP connection to its agent's port. */
         CONNECT,
-        /** A new TCP connection to its server's port. The server may count it as an aborted connection, so it is the last resort. */
+        /**
+         * A new TCP connection to its server's port. The server may count it as an aborted connection, so it is the
+         * last resort.
+         */
         CONNECT_SERVER
     }
 
@@ -115,7 +118,9 @@ public final class PrimaryProber {
         return attempts % SERVER_ATTEMPT == 0 && !unreachable ? Probe.CONNECT_SERVER : Probe.CONNECT;
     }
 
-    /** The time since the last probe. What exceeds the planned wait by more than one retry was a pause of this agent. */
+    /**
+     * The time since the last probe. What exceeds the planned wait by more than one retry was a pause of this agent.
+     */
     private long sinceProbeNanos(long nowNanos) {
         return Math.min(nowNanos, dueNanos + retryNanos) - probedNanos;
     }

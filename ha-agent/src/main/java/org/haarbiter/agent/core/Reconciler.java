@@ -47,16 +47,24 @@ final class Reconciler {
 
     private long confirmableNanos;
 
-    /** True if a partial response confirmed the fence or drain, and no response has included the server's position since. */
+    /**
+     * True if a partial response confirmed the fence or drain, and no response has included the server's position
+     * since.
+     */
     private boolean fencedPositionStale;
 
-    /** True from the start of a promotion, which may take effect even if it fails, until the server follows a source again. */
+    /**
+     * True from the start of a promotion, which may take effect even if it fails, until the server follows a source
+     * again.
+     */
     private boolean mayBePromoted;
 
     /** A source whose host name has moved, until the server has reconnected. */
     private @Nullable HostPort movedSource;
 
-    /** True if the name has moved since the last follow step was issued, which may have connected to the old address. */
+    /**
+     * True if the name has moved since the last follow step was issued, which may have connected to the old address.
+     */
     private boolean movedDuringStep;
 
     private @Nullable Step lastFollow;
@@ -83,7 +91,10 @@ final class Reconciler {
     /** The epoch of the latest rebuild. A rebuild in a different epoch skips the retry delay. */
     private long rebuiltEpoch;
 
-    /** True if the current automatic attempt has had its one rebuild. A retry needs a slot and a backoff, so it is left to the leader. */
+    /**
+     * True if the current automatic attempt has had its one rebuild. A retry needs a slot and a backoff, so it is left
+     * to the leader.
+     */
     private boolean rebuildAttempted;
 
     /** True if the latest rebuild succeeded, and the server has not been a primary or replica since. */
@@ -140,14 +151,20 @@ final class Reconciler {
                 server, state.writableEpoch() == 0 || reflectsWritesEnabled(fullResponseNanos), runningStep);
     }
 
-    /** The commits' wait to report. Once writes are enabled, the time behind the fence does not count: that kept the replicas out. */
+    /**
+     * The commits' wait to report. Once writes are enabled, the time behind the fence does not count: that kept the
+     * replicas out.
+     */
     long waitingMillis(Observation server, long fullResponseNanos) {
         return state.writableEpoch() == 0 || reflectsWritesEnabled(fullResponseNanos)
                 ? server.waitingMillis()
                 : Math.min(server.waitingMillis(), 1);
     }
 
-    /** As {@link #requiredAcks}, but 0 until the server has shown its settings. A fence gets more time only if commits do wait. */
+    /**
+     * As {@link #requiredAcks}, but 0 until the server has shown its settings. A fence gets more time only if commits
+     * do wait.
+     */
     int observedAcks(Observation server, long fullResponseNanos) {
         return server.requiredAcks() < 0 ? 0 : requiredAcks(server, fullResponseNanos);
     }
@@ -511,9 +528,9 @@ final class Reconciler {
     }
 
     /**
-     * True if the server needs no further rebuild. One from an earlier epoch does not count: it may have copied transactions that a
-     * failover discarded, and whose GTIDs were reused. Agents never rebuild an Elasticsearch cluster: an operator restores
-     * it, and its position shows when it is complete.
+     * True if the server needs no further rebuild. One from an earlier epoch does not count: it may have copied
+     * transactions that a failover discarded, and whose GTIDs were reused. Agents never rebuild an Elasticsearch
+     * cluster: an operator restores it, and its position shows when it is complete.
      */
     private boolean isRebuilt(Goal goal) {
         return (rebuilt && rebuiltEpoch == goal.epoch())
@@ -521,9 +538,10 @@ final class Reconciler {
     }
 
     /**
-     * True if the seal of a former primary must wait, because it would kill the server to remove its waiting commits, or complete them.
-     * Until another member is selected, the failover may end with this one, and a restarted server could no longer prove automatically that it
-     * has every write. The wait ends if a leader shows that the failover is blocked, because that may need the final position.
+     * True if the seal of a former primary must wait, because it would kill the server to remove its waiting commits,
+     * or complete them. Until another member is selected, the failover may end with this one, and a restarted server
+     * could no longer prove automatically that it has every write. The wait ends if a leader shows that the failover is
+     * blocked, because that may need the final position.
      */
     private boolean awaitsSelection(Observation server, Goal goal, long nowNanos) {
         // A partial response repeats what the server showed before its fence, or even as a replica before its
@@ -548,8 +566,8 @@ final class Reconciler {
     }
 
     /**
-     * True if the minimum position may include the server's waiting commits, and no writable primary is known to have that position. If a
-     * restart removed them, no member might be left that can be promoted.
+     * True if the minimum position may include the server's waiting commits, and no writable primary is known to have
+     * that position. If a restart removed them, no member might be left that can be promoted.
      */
     private boolean keepsCommits(Goal goal) {
         return capabilities.protocol().positionHasWaitingCommits()
@@ -566,7 +584,10 @@ final class Reconciler {
                 : null;
     }
 
-    /** True if the replica's replication stops only because of a planned restart. MySQL may hang if it is started during a shutdown. */
+    /**
+     * True if the replica's replication stops only because of a planned restart. MySQL may hang if it is started during
+     * a shutdown.
+     */
     private boolean isBeingRestarted(Observation server, Goal goal) {
         PreparationTask task = goal.task();
         return task != null

@@ -60,7 +60,8 @@ public sealed interface Step {
     /**
      * See {@link org.haarbiter.agent.engine.Engine#seal}.
      *
-     * @param resumesStream true if the member need not stay fenced, so that {@link org.haarbiter.agent.engine.Engine#resumeStream} follows
+     * @param resumesStream true if the member need not stay fenced, so that
+     *     {@link org.haarbiter.agent.engine.Engine#resumeStream} follows
      * @param keepsCommits true if {@link org.haarbiter.agent.engine.Engine#completeWaitingCommits} comes first
      */
     record Seal(long epoch, boolean resumesStream, boolean keepsCommits) implements Step {

@@ -9,9 +9,10 @@ import org.haarbiter.common.model.report.SwitchoverRequest;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides how long a planned stop waits for the switchover that it has requested. The wait includes the member's return as a replica,
- * because the new primary may need its acks, and an agent that has stopped could not repoint it. Safety does not depend on the wait: a
- * stop at any moment is like a crash. Times are local monotonic nanoseconds. Not thread-safe.
+ * Decides how long a planned stop waits for the switchover that it has requested. The wait includes the member's return
+ * as a replica, because the new primary may need its acks, and an agent that has stopped could not repoint it. Safety
+ * does not depend on the wait: a stop at any moment is like a crash. Times are local monotonic nanoseconds. Not
+ * thread-safe.
  */
 public final class SwitchoverWait {
     /** How a wait has ended. */
@@ -35,8 +36,9 @@ public final class SwitchoverWait {
     /**
      * Starts a wait.
      *
-     * @param idleMillis the timeout while no switchover is in progress: for its start, and for the return of a stopping server
-     *     as a replica. The leader sends no rejection, because its reason may pass, as when the only candidate has just been restarted
+     * @param idleMillis the timeout while no switchover is in progress: for its start, and for the return of a stopping
+     *     server as a replica. The leader sends no rejection, because its reason may pass, as when the only candidate
+     *     has just been restarted
      * @param maxMillis the timeout for the entire wait
      */
     public SwitchoverWait(SwitchoverRequest stop, long idleMillis, long maxMillis, long nowNanos) {

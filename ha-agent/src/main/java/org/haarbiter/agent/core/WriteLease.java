@@ -106,7 +106,9 @@ final class WriteLease {
         return grant.endNanos();
     }
 
-    /** The time at which the server that holds the lease must be fenced; {@link Long#MAX_VALUE} if there is no lease. */
+    /**
+     * The time at which the server that holds the lease must be fenced; {@link Long#MAX_VALUE} if there is no lease.
+     */
     long fenceNanos() {
         Grant current = grant;
         return current.equals(Grant.NONE) ? Long.MAX_VALUE : current.endNanos() - slackNanos;

@@ -94,7 +94,9 @@ final class AdoptionMarker {
         }
     }
 
-    /** Deletes the marker, after any write that is still queued. The result fails with an {@link UncheckedIOException}. */
+    /**
+     * Deletes the marker, after any write that is still queued. The result fails with an {@link UncheckedIOException}.
+     */
     CompletableFuture<Void> delete() {
         writtenInstance = "";
         return CompletableFuture.runAsync(

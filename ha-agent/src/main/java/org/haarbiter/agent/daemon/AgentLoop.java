@@ -161,7 +161,10 @@ public final class AgentLoop implements AutoCloseable {
         /** Pings a member's agent, which leads to {@link AgentLoop#onPong}. */
         void ping(String member);
 
-        /** Tests whether a member's host responds at this address, or at its agent's if null. If so, runs {@code onResponse} on the loop's thread. */
+        /**
+         * Tests whether a member's host responds at this address, or at its agent's if null. If so, runs
+         * {@code onResponse} on the loop's thread.
+         */
         void probeHost(String member, @Nullable HostPort server, Runnable onResponse);
     }
 
@@ -456,7 +459,10 @@ public final class AgentLoop implements AutoCloseable {
         }
     }
 
-    /** Sends the probes that detect a silent failure of the primary: to its host, or to the local server if that is the primary. */
+    /**
+     * Sends the probes that detect a silent failure of the primary: to its host, or to the local server if that is the
+     * primary.
+     */
     private void probePrimary(long now) {
         PrimaryProber prober = core.prober();
         PrimaryProber.Probe probe = prober.nextProbe(now);
@@ -789,7 +795,10 @@ public final class AgentLoop implements AutoCloseable {
         }
     }
 
-    /** See {@link AgentCore#prepareHandover}; false if the loop does not respond within a heartbeat interval. Thread-safe. */
+    /**
+     * See {@link AgentCore#prepareHandover}; false if the loop does not respond within a heartbeat interval.
+     * Thread-safe.
+     */
     boolean prepareHandover(boolean successorConnected) throws InterruptedException {
         Future<Boolean> ready = eventLoop.submit(() -> core.prepareHandover(successorConnected, ticker.nanos()));
         return ready.await(timing.heartbeatIntervalMillis()) && Boolean.TRUE.equals(ready.getNow());

@@ -601,7 +601,8 @@ public final class AgentNode implements AutoCloseable {
     }
 
     /**
-     * Requests a switchover before a planned stop if this member is the primary, and waits for it while the agent keeps running. Thread-safe.
+     * Requests a switchover before a planned stop if this member is the primary, and waits for it while the agent keeps
+     * running. Thread-safe.
      *
      * @return the outcome, as a sentence
      */
@@ -709,7 +710,9 @@ public final class AgentNode implements AutoCloseable {
         return masters.all().stream().filter(LinkClient::connected).count();
     }
 
-    /** Receives messages from peers. Messages that arrive before the loop exists are dropped; the sender repeats them. */
+    /**
+     * Receives messages from peers. Messages that arrive before the loop exists are dropped; the sender repeats them.
+     */
     private static final class PeerListener {
         volatile @Nullable AgentLoop loop;
 

@@ -71,7 +71,10 @@ public record AgentSettings(
         return SettingsReader.file(file).read(AgentSettings::from);
     }
 
-    /** The errors in the text of a settings file, each as {@code KEY: ...}. They include a host that cannot hold the virtual IPs. */
+    /**
+     * The errors in the text of a settings file, each as {@code KEY: ...}. They include a host that cannot hold the
+     * virtual IPs.
+     */
     public static List<String> errors(String yaml) {
         SettingsReader.Checked<AgentSettings> checked;
         try {

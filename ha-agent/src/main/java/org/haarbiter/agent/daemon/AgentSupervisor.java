@@ -69,7 +69,9 @@ final class AgentSupervisor {
     /** As {@link #agent}, but already set while it opens its listeners. */
     private volatile @Nullable RunningAgent created;
 
-    /** Null while no start is pending. One with a lease stays set under the next agent; see {@link #isLeaseEnforced}. */
+    /**
+     * Null while no start is pending. One with a lease stays set under the next agent; see {@link #isLeaseEnforced}.
+     */
     private volatile @Nullable PendingStart pendingStart;
 
     // Guarded by this.
@@ -159,7 +161,9 @@ final class AgentSupervisor {
         return running != null && running.node().holdsVirtualIp();
     }
 
-    /** Requests a switchover because the agent will stop for good. The result completes when the wait for it has ended. */
+    /**
+     * Requests a switchover because the agent will stop for good. The result completes when the wait for it has ended.
+     */
     CompletableFuture<Void> switchOverBeforeStop() {
         RunningAgent running = agent;
         return running == null
@@ -184,10 +188,12 @@ final class AgentSupervisor {
     }
 
     /**
-     * Triggers a fence if the agent is hung, or if none has started within the lease that was handed over, or else within half a lease.
-     * Measures all but a lease by counting calls, so a pause of the entire process does not count as a hang.
+     * Triggers a fence if the agent is hung, or if none has started within the lease that was handed over, or else
+     * within half a lease. Measures all but a lease by counting calls, so a pause of the entire process does not count
+     * as a hang.
      *
-     * @param timeoutMillis how long an agent's loop may make no progress while its server may need a fence; 0 to disable that check
+     * @param timeoutMillis how long an agent's loop may make no progress while its server may need a fence; 0 to
+     *     disable that check
      */
     void checkLiveness(long elapsedMillis, long timeoutMillis) {
         RunningAgent running = agent;
@@ -292,7 +298,8 @@ final class AgentSupervisor {
     }
 
     /**
-     * Connects the next agent's links while the running one renews the lease, and waits until that lease can be handed over.
+     * Connects the next agent's links while the running one renews the lease, and waits until that lease can be handed
+     * over.
      *
      * @return false if the settings have changed again, or the agent has stalled
      */

@@ -44,16 +44,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes a fake member through failovers on a private {@link AgentCore}, so that the JVM has linked and compiled that code
- * before the first real failover. It has no engine and no connection, and therefore no side effects.
+ * Takes a fake member through failovers on a private {@link AgentCore}, so that the JVM has linked and compiled that
+ * code before the first real failover. It has no engine and no connection, and therefore no side effects.
  */
 final class AgentWarmup {
     private static final Logger LOG = LoggerFactory.getLogger(AgentWarmup.class);
 
-    /** The launcher has the JVM compile a method after 4 calls, but the JVM accepts only some dozens of them in each round. */
+    /**
+     * The launcher has the JVM compile a method after 4 calls, but the JVM accepts only some dozens of them in each
+     * round.
+     */
     private static final int ROUNDS = 48;
 
-    /** The JVM postpones or drops compilations while its queue is long. The first failover would then request them again. */
+    /**
+     * The JVM postpones or drops compilations while its queue is long. The first failover would then request them
+     * again.
+     */
     private static final long PAUSE_NANOS = 40_000_000;
 
     private static final String NAME = "warm-up";

@@ -19,8 +19,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The agent's side of {@link BeforeStopMain}: a Unix socket in the state directory, which only the agent's user and root can open. A
- * connection announces a stop of the server. The agent responds with one line once the server may stop.
+ * The agent's side of {@link BeforeStopMain}: a Unix socket in the state directory, which only the agent's user and
+ * root can open. A connection announces a stop of the server. The agent responds with one line once the server may
+ * stop.
  */
 final class BeforeStopListener implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(BeforeStopListener.class);

@@ -14,9 +14,9 @@ import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonCommandLine;
 
 /**
- * The entry point of {@code ha-agent before-stop}, which waits while the agent hands the primary role over. It also runs before each stop of
- * a replica, so it loads neither the settings nor a library. Exits with 0 if the agent has responded, 1 if it has not, and 2 for invalid
- * arguments.
+ * The entry point of {@code ha-agent before-stop}, which waits while the agent hands the primary role over. It also
+ * runs before each stop of a replica, so it loads neither the settings nor a library. Exits with 0 if the agent has
+ * responded, 1 if it has not, and 2 for invalid arguments.
  */
 public final class BeforeStopMain {
     /** The agent's timeout. It includes the pre-switch hook, and must leave 15 s of both units' TimeoutStopSec. */

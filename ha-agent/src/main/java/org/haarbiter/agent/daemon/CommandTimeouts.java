@@ -7,8 +7,8 @@ import org.haarbiter.agent.core.AgentTimeouts;
 import org.haarbiter.agent.core.Step;
 
 /**
- * The timeout of each kind of step. A retry begins with the step's first statement again, so on an overloaded server it would never finish
- * with the same timeout. Thread-safe.
+ * The timeout of each kind of step. A retry begins with the step's first statement again, so on an overloaded server it
+ * would never finish with the same timeout. Thread-safe.
  */
 final class CommandTimeouts {
     private final Duration base;

@@ -15,8 +15,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The latest kills of the server, for the masters' audit log. They are persisted, because the stop hook and the watchdog have no
- * connection to a master, and leave the report to the next agent. Thread-safe.
+ * The latest kills of the server, for the masters' audit log. They are persisted, because the stop hook and the
+ * watchdog have no connection to a master, and leave the report to the next agent. Thread-safe.
  */
 final class KillFile {
     private static final Logger LOG = LoggerFactory.getLogger(KillFile.class);

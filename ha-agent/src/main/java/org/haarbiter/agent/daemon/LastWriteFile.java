@@ -9,8 +9,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * When the server last served writes, for the availability report. It is persisted, because after a power failure no other process
- * knows when the outage began. Times are by the wall clock, in ms. Thread-safe; one thread at a time calls {@link #persist}.
+ * When the server last served writes, for the availability report. It is persisted, because after a power failure no
+ * other process knows when the outage began. Times are by the wall clock, in ms. Thread-safe; one thread at a time
+ * calls {@link #persist}.
  */
 final class LastWriteFile {
     private static final Logger LOG = LoggerFactory.getLogger(LastWriteFile.class);
@@ -33,14 +34,19 @@ final class LastWriteFile {
         lastMillis = Math.max(0, Math.min(persistedMillis, nowMillis));
     }
 
-    /** Records the server's state, and returns {@link org.haarbiter.common.model.report.AgentStatus#writableUntilMillis}. Never blocks. */
+    /**
+     * Records the server's state, and returns {@link
+     * org.haarbiter.common.model.report.AgentStatus#writableUntilMillis}. Never blocks.
+     */
     synchronized long update(boolean servesWrites, boolean replicates, long nowMillis) {
         serving = servesWrites;
         lastMillis = servesWrites ? nowMillis : replicates ? 0 : lastMillis;
         return servesWrites ? 0 : lastMillis;
     }
 
-    /** Writes the file if it is outdated. Writes count as served until the next call, so that no outage is overstated. */
+    /**
+     * Writes the file if it is outdated. Writes count as served until the next call, so that no outage is overstated.
+     */
     void persist(long intervalMillis) throws IOException {
         long millis;
         synchronized (this) {

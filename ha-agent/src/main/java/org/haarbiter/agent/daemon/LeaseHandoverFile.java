@@ -26,7 +26,8 @@ final class LeaseHandoverFile {
     /**
      * What the previous agent has left.
      *
-     * @param remainingNanos the remaining lease time, 0 or less if it has expired; {@link Long#MIN_VALUE} if none was stored since the boot
+     * @param remainingNanos the remaining lease time, 0 or less if it has expired; {@link Long#MIN_VALUE} if none was
+     *     stored since the boot
      * @param fenceGraceNanos see {@link org.haarbiter.agent.core.AgentCore#handoverGraceNanos}
      */
     record Handover(long remainingNanos, long fenceGraceNanos) {}

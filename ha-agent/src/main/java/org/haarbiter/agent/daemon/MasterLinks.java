@@ -25,8 +25,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * An agent's links to the masters, and the thread that runs them. They may connect before their agent exists, so that a reload spends none
- * of the lease on certificates and handshakes. Thread-safe.
+ * An agent's links to the masters, and the thread that runs them. They may connect before their agent exists, so that a
+ * reload spends none of the lease on certificates and handshakes. Thread-safe.
  */
 final class MasterLinks implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MasterLinks.class);
@@ -102,7 +102,9 @@ final class MasterLinks implements AutoCloseable {
         }
     }
 
-    /** Passes the messages to the agent from now on, beginning with those that a master sends only once per connection. */
+    /**
+     * Passes the messages to the agent from now on, beginning with those that a master sends only once per connection.
+     */
     void deliverTo(Handlers handlers) {
         linkLoop.executor().execute(() -> listener.bind(handlers));
     }

@@ -14,7 +14,10 @@ import org.haarbiter.common.transport.HostNames;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Passes the IP addresses of the server's host name from the agent to the stop hook and the watchdog, whose fence must need no resolver. */
+/**
+ * Passes the IP addresses of the server's host name from the agent to the stop hook and the watchdog, whose fence must
+ * need no resolver.
+ */
 final class OwnAddressFile {
     private static final Logger LOG = LoggerFactory.getLogger(OwnAddressFile.class);
 

@@ -47,7 +47,10 @@ final class PreflightCheck {
     private static final long MIN_FREE_BYTES = 64L << 20;
     private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(2);
 
-    /** The number of probes of the server. An engine checks settings and privileges in the background, once it is connected. */
+    /**
+     * The number of probes of the server. An engine checks settings and privileges in the background, once it is
+     * connected.
+     */
     private static final int PROBE_COUNT = 12;
 
     private static final long PROBE_INTERVAL_NANOS = 250_000_000;

@@ -42,8 +42,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the goal's {@link PreparationTask} on a thread of its own, and keeps its result fresh. Without a task it does nothing, and
- * starts no thread. The methods do not block, and are confined to the loop thread.
+ * Runs the goal's {@link PreparationTask} on a thread of its own, and keeps its result fresh. Without a task it does
+ * nothing, and starts no thread. The methods do not block, and are confined to the loop thread.
  */
 final class PreparationRunner implements AutoCloseable {
 
@@ -78,7 +78,10 @@ final class PreparationRunner implements AutoCloseable {
 
     private final Supplier<@Nullable ServerPreparer> preparers;
     private final Consumer<HostPort> reconnect;
-    /** Exists during a restart. An agent that finds its server stopped gets no goal, so it must know that it has to start it. */
+    /**
+     * Exists during a restart. An agent that finds its server stopped gets no goal, so it must know that it has to
+     * start it.
+     */
     private final Path restartFile;
 
     private final Ticker ticker;
@@ -332,8 +335,8 @@ final class PreparationRunner implements AutoCloseable {
     }
 
     /**
-     * Times TCP handshakes, which the other host's kernel answers; 0 if that fails. The server's own port would not do: it counts each as an
-     * aborted connection, and finally blocks this host.
+     * Times TCP handshakes, which the other host's kernel answers; 0 if that fails. The server's own port would not do:
+     * it counts each as an aborted connection, and finally blocks this host.
      */
     static long roundTripMicros(@Nullable HostPort agent) {
         if (agent == null) {

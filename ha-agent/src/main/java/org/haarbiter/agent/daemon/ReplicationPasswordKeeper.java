@@ -26,8 +26,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Fetches the group's replication password from the leader, and carries out its {@link PasswordTask} on the server, also
- * after each restart or rebuild of it. Runs on its own thread. Thread-safe, and no method but {@link #tick} blocks.
+ * Fetches the group's replication password from the leader, and carries out its {@link PasswordTask} on the server,
+ * also after each restart or rebuild of it. Runs on its own thread. Thread-safe, and no method but {@link #tick}
+ * blocks.
  */
 final class ReplicationPasswordKeeper implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicationPasswordKeeper.class);

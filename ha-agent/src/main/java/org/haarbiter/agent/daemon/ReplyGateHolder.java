@@ -25,12 +25,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a {@link ReplyGate} in front of a primary that only its lease stops. The loop's thread calls {@link #update}. The gate is
- * installed and removed on another thread, because the kernel may block; its queue gets one task for each promotion and each fence,
- * and holds at most one periodic check.
+ * Keeps a {@link ReplyGate} in front of a primary that only its lease stops. The loop's thread calls {@link #update}.
+ * The gate is installed and removed on another thread, because the kernel may block; its queue gets one task for each
+ * promotion and each fence, and holds at most one periodic check.
  *
- * <p>The gate of a paused host closes before the lease ends. The agent releases withheld replies only while writes are allowed. A gate outlives the agent only after an exit that counts as a failure, so
- * that the stop hook runs.
+ * <p>The gate of a paused host closes before the lease ends. The agent releases withheld replies only while writes are
+ * allowed. A gate outlives the agent only after an exit that counts as a failure, so that the stop hook runs.
  */
 final class ReplyGateHolder {
     private static final Logger LOG = LoggerFactory.getLogger(ReplyGateHolder.class);
@@ -254,9 +254,11 @@ final class ReplyGateHolder {
     }
 
     /**
-     * Removes the gate for a graceful stop, after which nothing would open it. Blocks. Call after the last {@link #update}.
+     * Removes the gate for a graceful stop, after which nothing would open it. Blocks. Call after the last
+     * {@link #update}.
      *
-     * @return false if a gate is left. The stop must then fail, so that the stop hook fences the server and removes the gate
+     * @return false if a gate is left. The stop must then fail, so that the stop hook fences the server and removes the
+     *     gate
      */
     boolean removeBeforeStop(WriteStatus writes, long nowNanos) {
         Future<Boolean> removed;

@@ -16,8 +16,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Warns if the server is the main process of a systemd service that would not restart it after a kill. Nothing is known about other
- * supervisors. Confined to one thread, which never waits for systemd.
+ * Warns if the server is the main process of a systemd service that would not restart it after a kill. Nothing is known
+ * about other supervisors. Confined to one thread, which never waits for systemd.
  */
 final class RestartPolicyCheck {
     private static final Logger LOG = LoggerFactory.getLogger(RestartPolicyCheck.class);
@@ -34,7 +34,9 @@ final class RestartPolicyCheck {
     private long checkedNanos;
     private volatile @Nullable Problem problem;
 
-    /** Starts a check of this server process if one is due, and returns the result of the last one; null for no problem. */
+    /**
+     * Starts a check of this server process if one is due, and returns the result of the last one; null for no problem.
+     */
     @Nullable
     Problem problem(String instance, long nowNanos) {
         if (!instance.equals(checkedInstance) || nowNanos - checkedNanos >= INTERVAL_NANOS) {
@@ -67,7 +69,10 @@ final class RestartPolicyCheck {
         }
     }
 
-    /** The problem in the output of systemctl show; null for none. Another main process, such as mysqld_safe, may be a supervisor itself. */
+    /**
+     * The problem in the output of systemctl show; null for none. Another main process, such as mysqld_safe, may be a
+     * supervisor itself.
+     */
     static @Nullable Problem problemOf(String unit, String output, int pid) {
         List<String> lines = output.lines().toList();
         return lines.stream()

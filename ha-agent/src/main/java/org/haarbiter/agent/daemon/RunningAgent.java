@@ -244,7 +244,9 @@ final class RunningAgent {
             this.routes = routes;
         }
 
-        /** Listens at this address, or at none if it is null. The old one is closed first, since they may share a port. */
+        /**
+         * Listens at this address, or at none if it is null. The old one is closed first, since they may share a port.
+         */
         void moveTo(@Nullable HostPort newAddress) throws IOException {
             if (Objects.equals(address, newAddress)) {
                 return;

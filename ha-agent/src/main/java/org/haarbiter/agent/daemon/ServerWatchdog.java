@@ -104,7 +104,9 @@ final class ServerWatchdog {
         }
     }
 
-    /** Returns when the agent is gone and its server is safe. The result is its successor, if one is already running. */
+    /**
+     * Returns when the agent is gone and its server is safe. The result is its successor, if one is already running.
+     */
     private @Nullable Agent guard(Agent agent) throws IOException {
         String failure;
         try (WatchdogConnection connection = agent.connection();

@@ -175,7 +175,9 @@ final class ServiceManager {
         return systemctl(QUERY_TIMEOUT_SECONDS, "show", "--property=" + properties, units);
     }
 
-    /** True if systemd is known to start another agent after this one, which is stopping. Blocks for up to four seconds. */
+    /**
+     * True if systemd is known to start another agent after this one, which is stopping. Blocks for up to four seconds.
+     */
     boolean willRestart() {
         if (name() == null) {
             return false;

@@ -19,9 +19,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the other members' names in the {@link AddressCache}, so that a failover needs no lookup, and detects that the source's name has
- * moved. A replica would otherwise keep replicating from the server that now has the old address, and acknowledge nothing to the primary.
- * Its thread starts with the first member that has a name.
+ * Keeps the other members' names in the {@link AddressCache}, so that a failover needs no lookup, and detects that the
+ * source's name has moved. A replica would otherwise keep replicating from the server that now has the old address, and
+ * acknowledge nothing to the primary. Its thread starts with the first member that has a name.
  */
 final class SourceNameWatcher implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SourceNameWatcher.class);

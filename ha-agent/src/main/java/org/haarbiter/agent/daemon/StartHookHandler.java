@@ -17,8 +17,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The agent's side of {@code ha-agent before-start}, which delays the start of a crashed primary. The server's log is truncated once the
- * leader reports the position of a writable primary of a later epoch. The hook has its own timeout.
+ * The agent's side of {@code ha-agent before-start}, which delays the start of a crashed primary. The server's log is
+ * truncated once the leader reports the position of a writable primary of a later epoch. The hook has its own timeout.
  */
 final class StartHookHandler {
     private static final Logger LOG = LoggerFactory.getLogger(StartHookHandler.class);

@@ -14,8 +14,9 @@ import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Periodically writes a file in the state directory in the same way as the epoch file. A failover waits until the new epoch is stored, so
- * a full, read-only or hanging disk must be reported before that. Writes run on a thread of their own. Thread-safe.
+ * Periodically writes a file in the state directory in the same way as the epoch file. A failover waits until the new
+ * epoch is stored, so a full, read-only or hanging disk must be reported before that. Writes run on a thread of their
+ * own. Thread-safe.
  */
 final class StateDirectoryProbe implements AutoCloseable {
     static final Duration INTERVAL = Duration.ofSeconds(5);
@@ -57,7 +58,10 @@ final class StateDirectoryProbe implements AutoCloseable {
         thread.start();
     }
 
-    /** The problem if the last write failed, or the current one has exceeded {@link #TIMEOUT}; otherwise null. Never blocks. */
+    /**
+     * The problem if the last write failed, or the current one has exceeded {@link #TIMEOUT}; otherwise null. Never
+     * blocks.
+     */
     @Nullable
     Problem problem() {
         Long since = writingSinceNanos;

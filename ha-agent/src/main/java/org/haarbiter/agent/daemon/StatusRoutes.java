@@ -49,8 +49,9 @@ final class StatusRoutes {
     }
 
     /**
-     * The handler of the metrics port: Prometheus metrics for any path but {@link JoinProgress#PATH}. It rejects a request whose parameter
-     * {@code agent} is not this {@code GROUP/MEMBER}, because Prometheus would label the samples as the other member's.
+     * The handler of the metrics port: Prometheus metrics for any path but {@link JoinProgress#PATH}. It rejects a
+     * request whose parameter {@code agent} is not this {@code GROUP/MEMBER}, because Prometheus would label the
+     * samples as the other member's.
      */
     static Function<Request, Reply> metrics(
             MemberIdentity identity, CollectorRegistry registry, Supplier<JoinProgress> progress) {

@@ -57,7 +57,8 @@ final class StopHook {
     private StopHook() {}
 
     /**
-     * Fences the configured server if necessary, and then removes its virtual IP addresses. A server that was never adopted is left unchanged.
+     * Fences the configured server if necessary, and then removes its virtual IP addresses. A server that was never
+     * adopted is left unchanged.
      *
      * @return false if the server must be fenced and may still accept writes
      */
@@ -248,7 +249,10 @@ final class StopHook {
         }
     }
 
-    /** A server that is slow to accept a login must still be fenced within its lease, so the probe gets half of the time left. */
+    /**
+     * A server that is slow to accept a login must still be fenced within its lease, so the probe gets half of the time
+     * left.
+     */
     private static Duration firstProbeTimeout(Duration probeTimeout, HandedOverLease lease, long nowNanos) {
         long nanos = Math.max(MIN_PROBE_NANOS, (lease.killWithAcksNanos() - nowNanos) / 2);
         return Duration.ofNanos(Math.min(nanos, probeTimeout.toNanos()));
@@ -261,7 +265,10 @@ final class StopHook {
         return () -> Math.max(0, endNanos - System.nanoTime());
     }
 
-    /** A seal or a promotion would have cleared the marker. A fence would disconnect the backup, and the seal start the applier. */
+    /**
+     * A seal or a promotion would have cleared the marker. A fence would disconnect the backup, and the seal start the
+     * applier.
+     */
     private static boolean isStoppedByOperator(MarkerFile replication, Observation observation) {
         try {
             return observation.stoppedThreads().hasReceiver()

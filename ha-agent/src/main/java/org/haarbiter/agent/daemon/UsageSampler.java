@@ -13,8 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Measures the server's resource usage on its own thread, and publishes the peaks every five minutes. Each change costs a
- * full heartbeat and an evaluation of the group, so the measurements themselves are not published.
+ * Measures the server's resource usage on its own thread, and publishes the peaks every five minutes. Each change costs
+ * a full heartbeat and an evaluation of the group, so the measurements themselves are not published.
  */
 final class UsageSampler implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(UsageSampler.class);

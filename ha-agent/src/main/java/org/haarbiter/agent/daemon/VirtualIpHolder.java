@@ -29,8 +29,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the group's virtual IP addresses on this host while its server is the primary, as {@link VirtualIpPolicy} decides. It has its own
- * thread, because a change of an address may block in the kernel. Thread-safe.
+ * Keeps the group's virtual IP addresses on this host while its server is the primary, as {@link VirtualIpPolicy}
+ * decides. It has its own thread, because a change of an address may block in the kernel. Thread-safe.
  */
 final class VirtualIpHolder {
     private static final Logger LOG = LoggerFactory.getLogger(VirtualIpHolder.class);
@@ -116,7 +116,10 @@ final class VirtualIpHolder {
         }
     }
 
-    /** Checks the subnet, the carrier and the server's listener, which needs no privileges. Returns null if all are suitable. */
+    /**
+     * Checks the subnet, the carrier and the server's listener, which needs no privileges. Returns null if all are
+     * suitable.
+     */
     static @Nullable Problem checkHost(AgentSettings settings) {
         try (ConnectionReset connections = openConnectionReset(settings)) {
             return checkReachable(locate(settings), connections);
@@ -169,8 +172,8 @@ final class VirtualIpHolder {
     }
 
     /**
-     * Requests a switchover once the checks have failed for some seconds. A failed change of an address does not count: a replica makes none, so it would be a
-     * candidate again at once, and the role could go back and forth.
+     * Requests a switchover once the checks have failed for some seconds. A failed change of an address does not count:
+     * a replica makes none, so it would be a candidate again at once, and the role could go back and forth.
      */
     SwitchoverRequest switchoverRequest() {
         return request;
@@ -339,8 +342,8 @@ final class VirtualIpHolder {
     }
 
     /**
-     * Stops renewing; does not block. A primary keeps the addresses for the rest of its lease, so that a restart of its agent
-     * does not affect clients.
+     * Stops renewing; does not block. A primary keeps the addresses for the rest of its lease, so that a restart of its
+     * agent does not affect clients.
      *
      * @param fenced true if the server was fenced for the stop; the addresses are then removed
      */

@@ -3,20 +3,25 @@ package org.haarbiter.agent.daemon;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Decides when an agent adds, announces and removes its virtual IP addresses. The addresses only route clients: the lease and the fence
- * prevent two writers, whichever hosts hold them. Times are local monotonic nanoseconds. Not thread-safe.
+ * Decides when an agent adds, announces and removes its virtual IP addresses. The addresses only route clients: the
+ * lease and the fence prevent two writers, whichever hosts hold them. Times are local monotonic nanoseconds. Not
+ * thread-safe.
  */
 final class VirtualIpPolicy {
     /**
-     * How long the addresses stay after the server has stopped accepting writes. Until the successor announces them, this host then
-     * refuses a client at once. Without the address it would drop the client's SYN, which TCP repeats only after a second.
+     * How long the addresses stay after the server has stopped accepting writes. Until the successor announces them,
+     * this host then refuses a client at once. Without the address it would drop the client's SYN, which TCP repeats
+     * only after a second.
      */
     private static final long LINGER_NANOS = 1_000_000_000L;
 
     /** The kernel may expire an address 20 ms early, and connections must be reset before that. */
     private static final long EXPIRY_MARGIN_NANOS = 50_000_000L;
 
-    /** A frozen holder's address outlasts its lease: the lifetime is rounded up to seconds, and the kernel may be a second late. */
+    /**
+     * A frozen holder's address outlasts its lease: the lifetime is rounded up to seconds, and the kernel may be a
+     * second late.
+     */
     private static final long LATE_EXPIRY_NANOS = 2_000_000_000L;
 
     /** While a previous holder may exist, a single ARP packet from it turns a client back. */
@@ -29,8 +34,8 @@ final class VirtualIpPolicy {
      *
      * @param managed true if the agent has a goal, and may change its host
      * @param epoch the epoch of the goal
-     * @param primaryUntilNanos when the fence begins unless the lease is renewed; {@link Long#MIN_VALUE} unless the member is a primary
-     *     with a lease and a server process
+     * @param primaryUntilNanos when the fence begins unless the lease is renewed; {@link Long#MIN_VALUE} unless the
+     *     member is a primary with a lease and a server process
      * @param leaseEndNanos the expiry of that lease
      * @param mayWrite false once the server is known not to accept writes
      */

@@ -27,9 +27,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * One end of the connection between an agent and {@code ha-agent watchdog}, and the rules that both share. The agent
- * sends a {@link Hello}, then {@link WatchdogTimeout#ping} lines, which the watchdog answers with {@link #PING}, and {@link #STOPPED} after a graceful
- * stop. Any other line from the watchdog is its reason for rejecting the agent. One thread may read while others write
- * or close.
+ * sends a {@link Hello}, then {@link WatchdogTimeout#ping} lines, which the watchdog answers with {@link #PING}, and
+ * {@link #STOPPED} after a graceful stop. Any other line from the watchdog is its reason for rejecting the agent. One
+ * thread may read while others write or close.
  */
 final class WatchdogConnection implements AutoCloseable {
     static final String PING = WatchdogTimeout.SHORT.ping;
@@ -49,7 +49,8 @@ final class WatchdogConnection implements AutoCloseable {
      * An agent's first line.
      *
      * @param namespaces its pid and network namespaces; the pid and the locks have no meaning in others
-     * @param settings a digest of the member and its lease. It is the same in every release, because a watchdog may outlive its agent's upgrade
+     * @param settings a digest of the member and its lease. It is the same in every release, because a watchdog may
+     *     outlive its agent's upgrade
      * @param build the release
      * @param details a digest of all settings that a fence depends on, which is comparable only within a release
      */
@@ -120,7 +121,9 @@ final class WatchdogConnection implements AutoCloseable {
         return settings.stateDirectory().resolve("watchdog.sock");
     }
 
-    /** The time without a ping after which an agent is killed, in ms: a third of the lease, or less to fence in time. */
+    /**
+     * The time without a ping after which an agent is killed, in ms: a third of the lease, or less to fence in time.
+     */
     static int timeoutMillis(Timing timing) {
         int longest = timing.leaseMillis() - timing.heartbeatIntervalMillis() - WatchdogReporter.HOOK_MILLIS;
         return longest < MIN_TIMEOUT_MILLIS ? LATE_TIMEOUT_MILLIS : Math.min(longest, timing.leaseMillis() / 3);

@@ -114,7 +114,9 @@ public final class WatchdogReporter {
         return (selected == null ? WatchdogTimeout.STARTING : selected).minMillis(timing);
     }
 
-    /** True while the short timeout is needed, but systemd has not received it. Writes must not be enabled meanwhile. */
+    /**
+     * True while the short timeout is needed, but systemd has not received it. Writes must not be enabled meanwhile.
+     */
     boolean isShortTimeoutPending() {
         return timeout == WatchdogTimeout.SHORT && unit.notifier().isWatchdogExtended();
     }
@@ -158,7 +160,10 @@ public final class WatchdogReporter {
         return status;
     }
 
-    /** A warning if a watchdog process was set up for this agent or is required, but does not guard it now; otherwise null. */
+    /**
+     * A warning if a watchdog process was set up for this agent or is required, but does not guard it now; otherwise
+     * null.
+     */
     @Nullable
     Problem problem() {
         ServiceManager.Protection protection = protection();

@@ -8,13 +8,22 @@ enum WatchdogTimeout {
     /** The server may need a fence. */
     SHORT("ping"),
 
-    /** The agent is starting, and its primary's commits wait for acks. The masters allow that much more time for a fence. */
+    /**
+     * The agent is starting, and its primary's commits wait for acks. The masters allow that much more time for a
+     * fence.
+     */
     GRACE("grace-ping"),
 
-    /** The server is read-only. The leader still expects the agent to seal it, and drops a silent sync replica after twice this time. */
+    /**
+     * The server is read-only. The leader still expects the agent to seal it, and drops a silent sync replica after
+     * twice this time.
+     */
     RELAXED("relaxed-ping"),
 
-    /** The agent is starting and has no goal yet, and its server needs no fence. On an overloaded host the next agent would need even more CPU time. */
+    /**
+     * The agent is starting and has no goal yet, and its server needs no fence. On an overloaded host the next agent
+     * would need even more CPU time.
+     */
     STARTING("starting-ping");
 
     static final long STARTING_MILLIS = 30_000;

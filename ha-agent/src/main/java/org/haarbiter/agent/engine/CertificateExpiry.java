@@ -16,7 +16,10 @@ public final class CertificateExpiry {
     /** Matches the alert on master and agent certificates. */
     private static final Duration WARNING_PERIOD = Duration.ofDays(14);
 
-    /** A short-lived certificate is reported in the last quarter of its lifetime, because cert-manager and step-ca renew in the last third. */
+    /**
+     * A short-lived certificate is reported in the last quarter of its lifetime, because cert-manager and step-ca renew
+     * in the last third.
+     */
     private static final int LIFETIME_DIVISOR = 4;
 
     private CertificateExpiry() {}

@@ -37,8 +37,8 @@ public interface Engine extends AutoCloseable {
     void onExit(ExitListener listener);
 
     /**
-     * Registers a listener that gets the reason whenever this engine has killed the server's process. It is called on the
-     * killing thread, and must not block.
+     * Registers a listener that gets the reason whenever this engine has killed the server's process. It is called on
+     * the killing thread, and must not block.
      */
     default void onKill(Consumer<String> listener) {}
 
@@ -65,13 +65,14 @@ public interface Engine extends AutoCloseable {
     default void markAdopted() {}
 
     /**
-     * Reverses {@link #markAdopted}: from now on, probes, checks and housekeeping do not modify the server. Thread-safe and idempotent;
-     * does not block.
+     * Reverses {@link #markAdopted}: from now on, probes, checks and housekeeping do not modify the server. Thread-safe
+     * and idempotent; does not block.
      */
     default void markReleased() {}
 
     /**
-     * Notifies the engine that a leader has confirmed this primary, and so receives what the probes find. Thread-safe; does not block.
+     * Notifies the engine that a leader has confirmed this primary, and so receives what the probes find. Thread-safe;
+     * does not block.
      *
      * @param validity how long the engine may assume that without another call; zero or negative ends the assumption
      */
@@ -82,7 +83,9 @@ public interface Engine extends AutoCloseable {
         return false;
     }
 
-    /** Changes and restores the server's settings; null if the engine has none to change. Thread-safe; does not block. */
+    /**
+     * Changes and restores the server's settings; null if the engine has none to change. Thread-safe; does not block.
+     */
     default @Nullable ServerPreparer preparer() {
         return null;
     }
@@ -96,8 +99,9 @@ public interface Engine extends AutoCloseable {
 
     /**
      * Makes the server reject all client writes, and disconnects clients that may be waiting for an ack. Escalates from
-     * a command to disconnecting the clients to killing the process, which always works. Commits that wait for an ack keep waiting. After it returns, no further
-     * write can be acknowledged. The fence survives a restart because servers are configured to start fenced.
+     * a command to disconnecting the clients to killing the process, which always works. Commits that wait for an ack
+     * keep waiting. After it returns, no further write can be acknowledged. The fence survives a restart because
+     * servers are configured to start fenced.
      *
      * @param timeout the timeout for the command, for an engine that sends it over the network
      * @param gracePeriod a server that is only slow is not killed while grace time remains
@@ -130,8 +134,10 @@ public interface Engine extends AutoCloseable {
     Observation seal(Duration timeout) throws EngineException;
 
     /**
-     * Commits what waits for an ack on a fenced server, so that a {@link #seal} removes nothing. No client is told. Does nothing unless the
-     * {@linkplain org.haarbiter.common.model.position.ReplicationProtocol#positionHasWaitingCommits position includes} such commits.
+     * Commits what waits for an ack on a fenced server, so that a {@link #seal} removes nothing. No client is told.
+     * Does nothing unless the {@linkplain
+     * org.haarbiter.common.model.position.ReplicationProtocol#positionHasWaitingCommits position includes} such
+     * commits.
      */
     default void completeWaitingCommits(Duration timeout) throws EngineException {}
 
@@ -150,8 +156,8 @@ public interface Engine extends AutoCloseable {
     void promote(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException;
 
     /**
-     * Asks the server's own cluster to promote this replica, and waits until it is a primary. Only for engines whose servers
-     * {@linkplain org.haarbiter.common.model.position.ReplicationProtocol#electsPrimary elect their primary}.
+     * Asks the server's own cluster to promote this replica, and waits until it is a primary. Only for engines whose
+     * servers {@linkplain org.haarbiter.common.model.position.ReplicationProtocol#electsPrimary elect their primary}.
      *
      * @param epoch the group's epoch; a repeated call with the same epoch only waits
      * @param role the kind of {@linkplain TargetRole#isElection election}
@@ -169,8 +175,8 @@ public interface Engine extends AutoCloseable {
     void finishPromotion(Duration timeout) throws EngineException;
 
     /**
-     * Lets the stream's consumer write to a sealed member again after an earlier fence, such as a stop hook's. Otherwise it could not find
-     * the stream's end. Client writes stay disabled.
+     * Lets the stream's consumer write to a sealed member again after an earlier fence, such as a stop hook's.
+     * Otherwise it could not find the stream's end. Client writes stay disabled.
      */
     default void resumeStream(Duration timeout) throws EngineException {}
 
@@ -178,8 +184,9 @@ public interface Engine extends AutoCloseable {
     void follow(FollowRequest request, Duration timeout) throws EngineException;
 
     /**
-     * Closes the network connections of applications to a former primary, so that their pools resolve the write name again. Replicas,
-     * the agent and administrative sessions stay connected. With very many clients, one call may close only some of them.
+     * Closes the network connections of applications to a former primary, so that their pools resolve the write name
+     * again. Replicas, the agent and administrative sessions stay connected. With very many clients, one call may close
+     * only some of them.
      *
      * @return the number of closed connections; 0 for an engine that cannot close connections
      */
@@ -196,10 +203,11 @@ public interface Engine extends AutoCloseable {
     void setRequiredAcks(int expectedAcks, int requiredAcks, Duration timeout) throws EngineException;
 
     /**
-     * Helps commits of this writable primary to complete whose acks were lost. It does not wait for them, and may have to be repeated.
+     * Helps commits of this writable primary to complete whose acks were lost. It does not wait for them, and may have
+     * to be repeated.
      *
-     * @param replicated a position that the required number of replicas have received. The agent ends the wait of no commit beyond it,
-     *     but on MariaDB a queued commit that its client has already cancelled may complete next
+     * @param replicated a position that the required number of replicas have received. The agent ends the wait of no
+     *     commit beyond it, but on MariaDB a queued commit that its client has already cancelled may complete next
      */
     default void releaseCommits(String replicated, Duration timeout) throws EngineException {}
 
@@ -231,9 +239,9 @@ public interface Engine extends AutoCloseable {
      *
      * <p>Before any data is destroyed, a marker is written to the agent's state directory; it is removed only on
      * success. While it exists, even after a failure or a restart of the agent or server,
-     * {@link Observation#hasValidData()} is false, and {@link #promote}, {@link #drain}, {@link #seal} and {@link #follow}
-     * are rejected, because the server may be empty yet appear healthy. The caller must not report its data as
-     * complete, and must retry the rebuild; a transfer that completed in the meantime is detected.
+     * {@link Observation#hasValidData()} is false, and {@link #promote}, {@link #drain}, {@link #seal} and
+     * {@link #follow} are rejected, because the server may be empty yet appear healthy. The caller must not report its
+     * data as complete, and must retry the rebuild; a transfer that completed in the meantime is detected.
      *
      * @param donor the client address of a healthy server in the same group
      * @param progress called on the calling thread, about twice per second
@@ -243,8 +251,8 @@ public interface Engine extends AutoCloseable {
     void rebuild(HostPort donor, ProgressListener progress, Duration timeout) throws EngineException;
 
     /**
-     * As {@link #rebuild(HostPort, ProgressListener, Duration)}, with the restrictions of an automatic attempt. Only MySQL
-     * and MariaDB have such attempts; other engines ignore the options.
+     * As {@link #rebuild(HostPort, ProgressListener, Duration)}, with the restrictions of an automatic attempt. Only
+     * MySQL and MariaDB have such attempts; other engines ignore the options.
      */
     default void rebuild(HostPort donor, RebuildOptions options, ProgressListener progress, Duration timeout)
             throws EngineException {

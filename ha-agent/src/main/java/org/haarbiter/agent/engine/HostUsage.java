@@ -18,7 +18,10 @@ public final class HostUsage {
 
     private HostUsage() {}
 
-    /** Adds the usage of a directory's file system as {@code df} counts it, unless it is unknown. Blocks if the disk hangs. */
+    /**
+     * Adds the usage of a directory's file system as {@code df} counts it, unless it is unknown. Blocks if the disk
+     * hangs.
+     */
     public static void addDisk(List<ResourceUsage> usage, @Nullable Path directory) {
         if (directory == null) {
             return;

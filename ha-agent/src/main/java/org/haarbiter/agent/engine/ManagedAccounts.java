@@ -34,7 +34,10 @@ public interface ManagedAccounts {
      */
     void create(Credentials account) throws EngineException;
 
-    /** Drops or locks the accounts that this generation {@linkplain ReplicationAccount#isReplacedBy replaces}, and closes their sessions. */
+    /**
+     * Drops or locks the accounts that this generation {@linkplain ReplicationAccount#isReplacedBy replaces}, and
+     * closes their sessions.
+     */
     void dropReplacedBy(long generation) throws EngineException;
 
     /** Reads the state of the channel. Also throws if only an operator can replace its account. */

@@ -109,7 +109,10 @@ public record Observation(
         return validity() == DataValidity.VALID;
     }
 
-    /** True if this response shows that commits wait for no acks. A server that has never responded has 0 required acks too. */
+    /**
+     * True if this response shows that commits wait for no acks. A server that has never responded has 0 required acks
+     * too.
+     */
     public boolean showsAcksOff() {
         return responded() && requiredAcks() == 0;
     }
@@ -119,7 +122,10 @@ public record Observation(
         return ageNanos != NO_RESPONSE;
     }
 
-    /** The blocker if this is, or repeats, an observation {@linkplain #ofUnsupportedVersion without a position}; otherwise null. */
+    /**
+     * The blocker if this is, or repeats, an observation {@linkplain #ofUnsupportedVersion without a position};
+     * otherwise null.
+     */
     public @Nullable Problem unreadableReason() {
         return received().isEmpty() ? checks.unsupportedMode() : null;
     }

@@ -6,7 +6,8 @@ import java.util.function.BooleanSupplier;
  * The restrictions on a rebuild.
  *
  * @param epoch the group's epoch. Data that was copied in another epoch is not reused
- * @param maxMibPerSecond the bandwidth limit of an automatic attempt, in MiB/s; 0 for an operator's rebuild, which has none
+ * @param maxMibPerSecond the bandwidth limit of an automatic attempt, in MiB/s; 0 for an operator's rebuild, which has
+ *     none
  * @param mayErase false if the leader has stopped the attempt; called on the rebuild's thread
  */
 public record RebuildOptions(long epoch, int maxMibPerSecond, BooleanSupplier mayErase) {

@@ -89,7 +89,9 @@ public final class ReplicationAccount {
         return directory != null;
     }
 
-    /** False for a managed account whose password the agent has not received. No server accepts {@link #current} then. */
+    /**
+     * False for a managed account whose password the agent has not received. No server accepts {@link #current} then.
+     */
     public boolean hasPassword() {
         return generation() != 0;
     }
@@ -105,8 +107,9 @@ public final class ReplicationAccount {
     }
 
     /**
-     * True for a managed account that this generation replaces: an older one, or one from the future that the leader does not know. A
-     * compromised arbiter cluster can leave such an account behind, and no rotation would ever overtake it.
+     * True for a managed account that this generation replaces: an older one, or one from the future that the leader
+     * does not know. A compromised arbiter cluster can leave such an account behind, and no rotation would ever
+     * overtake it.
      */
     public boolean isReplacedBy(String user, long generation) {
         long own = generationOf(user);

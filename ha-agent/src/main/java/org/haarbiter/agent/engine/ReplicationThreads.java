@@ -1,6 +1,9 @@
 package org.haarbiter.agent.engine;
 
-/** A subset of the two replication threads of a MySQL or MariaDB replica. The other engines cannot stop them, and always have {@link #NONE}. */
+/**
+ * A subset of the two replication threads of a MySQL or MariaDB replica. The other engines cannot stop them, and always
+ * have {@link #NONE}.
+ */
 public enum ReplicationThreads {
     NONE,
     RECEIVER,

@@ -13,13 +13,14 @@ import org.haarbiter.common.settings.SettingsSection;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The shell commands through which the unprivileged agent acts on its server's host; each is null if it is not set. A method throws
- * {@link EngineException} if its command is not set, fails, or does not finish before the deadline ({@link System#nanoTime}). Messages
- * omit the command, because it may contain a password. Thread-safe.
+ * The shell commands through which the unprivileged agent acts on its server's host; each is null if it is not set. A
+ * method throws {@link EngineException} if its command is not set, fails, or does not finish before the deadline
+ * ({@link System#nanoTime}). Messages omit the command, because it may contain a password. Thread-safe.
  *
  * @param stopCommand stops the server and keeps it stopped
  * @param startCommand starts the server
- * @param configureCommand installs the settings on its standard input so that the server reads them last; empty input removes them
+ * @param configureCommand installs the settings on its standard input so that the server reads them last; empty input
+ *     removes them
  */
 public record ServerCommands(
         @Nullable String stopCommand,

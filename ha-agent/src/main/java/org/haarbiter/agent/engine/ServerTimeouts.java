@@ -7,8 +7,10 @@ import org.haarbiter.common.settings.Timing;
  * The timeouts for a server and its disk.
  *
  * @param probeTimeoutMillis the server counts as hung after this time without a response; at least 100 ms
- * @param busyTimeoutMillis the same for a server that is using CPU time meanwhile, or may be waiting by design; at least 100 ms
- * @param diskTimeoutMillis the disk counts as hung when a 4 KiB write, or a response of a server that waits for it, takes this long; at least 100 ms
+ * @param busyTimeoutMillis the same for a server that is using CPU time meanwhile, or may be waiting by design; at
+ *     least 100 ms
+ * @param diskTimeoutMillis the disk counts as hung when a 4 KiB write, or a response of a server that waits for it,
+ *     takes this long; at least 100 ms
  * @param probeIntervalMillis the longest regular time between two probes of a writable SQL primary
  */
 public record ServerTimeouts(

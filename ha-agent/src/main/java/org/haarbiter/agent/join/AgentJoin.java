@@ -30,7 +30,10 @@ import org.snakeyaml.engine.v2.api.Dump;
 import org.snakeyaml.engine.v2.api.DumpSettings;
 import org.snakeyaml.engine.v2.common.FlowStyle;
 
-/** A server's first {@code ha-agent join}. It checks the server, the token and the options before its first change, and can be repeated after a failure. */
+/**
+ * A server's first {@code ha-agent join}. It checks the server, the token and the options before its first change, and
+ * can be repeated after a failure.
+ */
 final class AgentJoin {
     static final String HEADER = "# Written by 'ha-agent join', and removed by 'ha-agent leave'.\n";
     static final List<String> OPTIONS = List.of(
@@ -261,8 +264,8 @@ final class AgentJoin {
     }
 
     /**
-     * Throws unless an agent could start with the changed settings. Errors that the earlier ones have too do not count, because root may lack
-     * the unit's variables, and the files of a first join do not exist yet.
+     * Throws unless an agent could start with the changed settings. Errors that the earlier ones have too do not count,
+     * because root may lack the unit's variables, and the files of a first join do not exist yet.
      *
      * @param installed whether the earlier settings belong to an agent, which may hold their ports
      */
@@ -377,9 +380,10 @@ final class AgentJoin {
     }
 
     /**
-     * A unit that stops with the server. systemd stops units in the reverse order of their start, so the server, the agent, a local master
-     * and the network still run meanwhile, also at a shutdown. An ExecStop in the server's own unit would have neither that order nor the
-     * first place among the unit's commands, and Redis's sandbox would not let it start Java.
+     * A unit that stops with the server. systemd stops units in the reverse order of their start, so the server, the
+     * agent, a local master and the network still run meanwhile, also at a shutdown. An ExecStop in the server's own
+     * unit would have neither that order nor the first place among the unit's commands, and Redis's sandbox would not
+     * let it start Java.
      */
     static String beforeStopUnit(AgentLayout layout, String serverUnit, String user) {
         return """

@@ -10,7 +10,10 @@ import org.haarbiter.agent.engine.disk.OriginalSettings;
 import org.haarbiter.agent.engine.mysql.prepare.ServerCertificateFiles;
 import org.haarbiter.common.join.JoinException;
 
-/** {@code ha-agent leave}: reverses a join, unless the server still depends on its agent. Can be repeated after a failure. */
+/**
+ * {@code ha-agent leave}: reverses a join, unless the server still depends on its agent. Can be repeated after a
+ * failure.
+ */
 final class AgentLeave {
     static final List<String> OPTIONS = List.of("--socket", "--admin-credentials-file", "--force", "--dry-run");
 

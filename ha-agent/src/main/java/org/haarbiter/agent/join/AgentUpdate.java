@@ -29,8 +29,9 @@ import org.snakeyaml.engine.v2.api.Load;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 
 /**
- * {@code ha-agent join} for a server that has joined. It applies the options that differ, and otherwise changes nothing. It does not log in to the
- * server, and needs the masters only for a new certificate. It can be repeated after a failure.
+ * {@code ha-agent join} for a server that has joined. It applies the options that differ, and otherwise changes
+ * nothing. It does not log in to the server, and needs the masters only for a new certificate. It can be repeated after
+ * a failure.
  */
 final class AgentUpdate {
     static final String RELOAD = "reload";
@@ -156,7 +157,9 @@ final class AgentUpdate {
                 .withAssignments(options.assignments());
     }
 
-    /** Reads the settings as the agent would, with its user and variables. One that rejects them at a start stays down. */
+    /**
+     * Reads the settings as the agent would, with its user and variables. One that rejects them at a start stays down.
+     */
     private void requireReadable(SettingsOverrides desired) throws IOException, JoinException {
         Path staged = layout.settings().resolveSibling("agent-" + layout.group() + ".yaml.new");
         // A file, because the options --wait and --pipe need D-Bus, which a minimal host lacks.
@@ -200,7 +203,10 @@ final class AgentUpdate {
                 .getName();
     }
 
-    /** A token that has expired since the first join is no error while the certificate works, so a script can repeat its command. */
+    /**
+     * A token that has expired since the first join is no error while the certificate works, so a script can repeat its
+     * command.
+     */
     private void enrollIfNeeded(SettingsOverrides desired, boolean moves) throws IOException, JoinException {
         X509Certificate certificate = validCertificate();
         boolean needed = certificate == null || moves;

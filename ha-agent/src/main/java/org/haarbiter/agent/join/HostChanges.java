@@ -64,7 +64,10 @@ final class HostChanges {
         }
     }
 
-    /** Writes a file that only root can change, and only this group can read. An agent's settings have Redis's renamed commands. */
+    /**
+     * Writes a file that only root can change, and only this group can read. An agent's settings have Redis's renamed
+     * commands.
+     */
     void writeForGroup(Path file, String text, String group) throws IOException, JoinException {
         apply("write " + file, () -> replace(file, text, null, group));
     }
@@ -134,8 +137,8 @@ final class HostChanges {
     }
 
     /**
-     * As {@link #run}, as another user and for at most 5 s. That user can take the process over, so it gets neither root's terminal nor
-     * its variables and working directory.
+     * As {@link #run}, as another user and for at most 5 s. That user can take the process over, so it gets neither
+     * root's terminal nor its variables and working directory.
      */
     static String runAs(String user, String... command) throws IOException, JoinException {
         String prefix = "setsid --wait env -i --chdir=/ PATH=/usr/sbin:/usr/bin:/sbin:/bin runuser -u";

@@ -11,7 +11,10 @@ import org.haarbiter.common.model.NameSyntax;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 
-/** A parsed command line: operands, and options by their names, such as {@code --site}. Only {@code --set} may be repeated. */
+/**
+ * A parsed command line: operands, and options by their names, such as {@code --site}. Only {@code --set} may be
+ * repeated.
+ */
 record HostOptions(List<String> operands, Map<String, String> values, List<String> assignments) {
     private static final Set<String> FLAGS = Set.of("--dry-run", "--force", "--no-wait", "--prune");
 

@@ -11,8 +11,8 @@ import org.haarbiter.common.settings.SettingsException;
 import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
 
 /**
- * The entry point of {@code ha-agent join}, {@code leave} and {@code helper}. Exits with 0 on success, 1 on failure, and
- * 2 for invalid arguments or settings.
+ * The entry point of {@code ha-agent join}, {@code leave} and {@code helper}. Exits with 0 on success, 1 on failure,
+ * and 2 for invalid arguments or settings.
  */
 public final class HostSetupMain {
     private static final String USAGE = """

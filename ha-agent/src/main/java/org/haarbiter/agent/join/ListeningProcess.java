@@ -86,8 +86,8 @@ record ListeningProcess(
     }
 
     /**
-     * Throws unless the unit could have given the process its user and group. The agent gets both, and a hostile server can borrow
-     * others by executing a setuid or setgid program.
+     * Throws unless the unit could have given the process its user and group. The agent gets both, and a hostile server
+     * can borrow others by executing a setuid or setgid program.
      *
      * @param unitUser the unit's {@code User}; empty if the server changes its user itself
      * @param allowedGroups the unit's {@code Group}, and the groups of that user

@@ -13,8 +13,9 @@ import org.haarbiter.common.join.JoinException;
 import org.haarbiter.common.os.PathWalk;
 
 /**
- * Keeps the arbiter's lines in a block at the end of a Redis configuration file. {@code CONFIG REWRITE} preserves the comments that
- * delimit it. An included file would not do: it would override the role that a Sentinel writes after a release.
+ * Keeps the arbiter's lines in a block at the end of a Redis configuration file. {@code CONFIG REWRITE} preserves the
+ * comments that delimit it. An included file would not do: it would override the role that a Sentinel writes after a
+ * release.
  */
 final class RedisConfigInstaller implements ConfigInstaller {
     private static final String BEGIN = "# BEGIN HA Arbiter\n";
@@ -63,7 +64,10 @@ final class RedisConfigInstaller implements ConfigInstaller {
         replace(Pattern.compile("(?m)^user " + Pattern.quote(baseName) + "_\\d{10} .*\n?"), "");
     }
 
-    /** Edits in place and only from the first difference, which keeps the file's owner, mode and labels, and the operator's lines. */
+    /**
+     * Edits in place and only from the first difference, which keeps the file's owner, mode and labels, and the
+     * operator's lines.
+     */
     private void replace(Pattern removed, String appended) throws IOException {
         try (FileChannel channel = open()) {
             String before = read(channel);

@@ -23,7 +23,10 @@ import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 
-/** Joins a Redis or Valkey server. Replication keeps the servers' own {@code masteruser} and {@code masterauth} until the adoption. */
+/**
+ * Joins a Redis or Valkey server. Replication keeps the servers' own {@code masteruser} and {@code masterauth} until
+ * the adoption.
+ */
 final class RedisServerSetup implements ServerSetup {
     static final String ENGINE = "redis";
 
@@ -134,7 +137,10 @@ final class RedisServerSetup implements ServerSetup {
         return real;
     }
 
-    /** The server reports this path, and must not be able to make root edit another program's file, or another server's accounts. */
+    /**
+     * The server reports this path, and must not be able to make root edit another program's file, or another server's
+     * accounts.
+     */
     static Path editableAclFile(Path file, String serverUser, String serverGroup) throws IOException, EngineException {
         Path real = file.toRealPath();
         PosixFileAttributes attributes =
@@ -149,8 +155,8 @@ final class RedisServerSetup implements ServerSetup {
     }
 
     /**
-     * Reads with the rights of the server's user. That user can add an {@code include} of any file, whose {@code requirepass} root would
-     * then send to the server.
+     * Reads with the rights of the server's user. That user can add an {@code include} of any file, whose
+     * {@code requirepass} root would then send to the server.
      */
     static RedisAdminSession.ConfigReader readerAs(String serverUser) {
         return file -> {
@@ -213,7 +219,10 @@ final class RedisServerSetup implements ServerSetup {
         return tls == null ? Map.of() : Map.of("tls", tls.toSettings(host));
     }
 
-    /** Edits the file itself, because {@code CONFIG REWRITE} and {@code ACL SAVE} would persist an operator's temporary changes too. */
+    /**
+     * Edits the file itself, because {@code CONFIG REWRITE} and {@code ACL SAVE} would persist an operator's temporary
+     * changes too.
+     */
     @Override
     public void install(Credentials agent, HostChanges changes) throws IOException, JoinException {
         try {

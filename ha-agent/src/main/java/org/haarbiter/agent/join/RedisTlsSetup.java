@@ -18,8 +18,8 @@ import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a join and the agent connect to a Redis server that replicates over TLS. They use the files with which the server connects to its
- * source. So every member accepts them, and the operator's renewals cover the agent.
+ * How a join and the agent connect to a Redis server that replicates over TLS. They use the files with which the server
+ * connects to its source. So every member accepts them, and the operator's renewals cover the agent.
  *
  * @param serverNames the names in the certificate that the server presents to its clients
  */
@@ -27,7 +27,9 @@ record RedisTlsSetup(TlsSettings files, CertificateNames serverNames) {
 
     private static final int MAX_FILE_BYTES = 1 << 20;
 
-    /** Points a session that has not logged in at the port that replicas use. Returns null if that is a plaintext port. */
+    /**
+     * Points a session that has not logged in at the port that replicas use. Returns null if that is a plaintext port.
+     */
     static @Nullable RedisTlsSetup selectPort(RedisAdminSession session, ListeningProcess process)
             throws IOException, JoinException {
         boolean tls = session.fileSetting("tls-replication").equalsIgnoreCase("yes");

@@ -47,7 +47,8 @@ interface ServerSetup extends AutoCloseable {
     void install(Credentials agent, HostChanges changes) throws IOException, JoinException;
 
     /**
-     * Reverses {@link #install}, and drops the replication accounts unless a release may have left them in use. Idempotent.
+     * Reverses {@link #install}, and drops the replication accounts unless a release may have left them in use.
+     * Idempotent.
      *
      * @param replicationUser their name without the generation
      */

@@ -13,8 +13,8 @@ import org.haarbiter.common.settings.SettingsReader;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An agent's settings, as the options of {@code ha-agent join} change them. Keys that no option names stay, because the operator may have edited
- * them. Methods throw {@link SettingsException} for invalid input. Immutable.
+ * An agent's settings, as the options of {@code ha-agent join} change them. Keys that no option names stay, because the
+ * operator may have edited them. Methods throw {@link SettingsException} for invalid input. Immutable.
  *
  * @param replaced for each key that {@code --set} has changed, its value before that; empty if it had none
  */

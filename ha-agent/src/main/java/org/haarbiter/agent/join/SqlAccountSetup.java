@@ -13,8 +13,8 @@ import org.haarbiter.common.join.JoinException;
 import org.haarbiter.common.settings.Credentials;
 
 /**
- * Creates and drops the agent's account and its {@link SocketAccount}, in an administrator's session. What marks them as the
- * arbiter's is in the server's data, because a rebuild or a backup carries them to other hosts.
+ * Creates and drops the agent's account and its {@link SocketAccount}, in an administrator's session. What marks them
+ * as the arbiter's is in the server's data, because a rebuild or a backup carries them to other hosts.
  *
  * @param systemUser the server's operating system user
  */

@@ -18,10 +18,12 @@ import org.jspecify.annotations.Nullable;
  * Installs a MySQL or MariaDB option file. Programs that run as root read option files too, so no setting is accepted
  * that names a user, a program or an arbitrary library.
  *
- * @param mainFile the last option file that the server reads by default. It is checked at each use, because a reboot can free its name
+ * @param mainFile the last option file that the server reads by default. It is checked at each use, because a reboot
+ *     can free its name
  * @param section the option group of this server
  * @param dataDirectory the server's data directory
- * @param hooksDropIn where the equivalent of {@code conf/servers/mysql-start.conf} and {@code conf/servers/mysql-stop.conf} goes; null for MariaDB
+ * @param hooksDropIn where the equivalent of {@code conf/servers/mysql-start.conf} and
+ *     {@code conf/servers/mysql-stop.conf} goes; null for MariaDB
  */
 record SqlConfigInstaller(
         AgentLayout layout,
@@ -123,7 +125,9 @@ record SqlConfigInstaller(
         return false;
     }
 
-    /** A file in the final {@code !includedir} if nothing is read after it; that leaves the operator's files unchanged. */
+    /**
+     * A file in the final {@code !includedir} if nothing is read after it; that leaves the operator's files unchanged.
+     */
     private Path lastRead(String mainText) throws IOException {
         String last = mainText.lines()
                 .map(String::strip)

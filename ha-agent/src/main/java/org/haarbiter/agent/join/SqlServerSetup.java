@@ -142,7 +142,8 @@ final class SqlServerSetup implements ServerSetup {
     }
 
     /**
-     * The option file and the option group. The server can overwrite its own arguments, so a file in them counts only if its unit names it too.
+     * The option file and the option group. The server can overwrite its own arguments, so a file in them counts only
+     * if its unit names it too.
      *
      * @param given the file that the operator has named; null to find it
      */

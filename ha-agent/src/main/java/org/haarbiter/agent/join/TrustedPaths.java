@@ -8,7 +8,10 @@ import java.util.Objects;
 import org.haarbiter.common.join.JoinException;
 import org.haarbiter.common.os.PathWalk;
 
-/** Checks that only root can change a file, or redirect its path. The result stays true while the caller uses it. Stateless. */
+/**
+ * Checks that only root can change a file, or redirect its path. The result stays true while the caller uses it.
+ * Stateless.
+ */
 final class TrustedPaths {
     private TrustedPaths() {}
 

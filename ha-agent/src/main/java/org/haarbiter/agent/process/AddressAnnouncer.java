@@ -7,9 +7,9 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * Tells the other hosts of a subnet that a virtual IP is on this host: by gratuitous ARP (RFC 5227, section 2.3), or by an unsolicited
- * neighbour advertisement (RFC 4861, section 7.2.6). Without that, Linux clients need about 40 s to notice a move. Needs CAP_NET_RAW.
- * Not thread-safe.
+ * Tells the other hosts of a subnet that a virtual IP is on this host: by gratuitous ARP (RFC 5227, section 2.3), or by
+ * an unsolicited neighbour advertisement (RFC 4861, section 7.2.6). Without that, Linux clients need about 40 s to
+ * notice a move. Needs CAP_NET_RAW. Not thread-safe.
  */
 public final class AddressAnnouncer implements AutoCloseable {
     private static final short AF_PACKET = 17;

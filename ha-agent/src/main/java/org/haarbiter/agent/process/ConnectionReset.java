@@ -71,7 +71,10 @@ public final class ConnectionReset implements AutoCloseable {
     private static final int ESTABLISHED_STATE = 1;
     private static final int SYN_SENT_STATE = 2;
 
-    /** The TCP states in which a client may be waiting at the other end: established, syn-recv, fin-wait 1 and 2, close-wait, last-ack, closing. */
+    /**
+     * The TCP states in which a client may be waiting at the other end: established, syn-recv, fin-wait 1 and 2,
+     * close-wait, last-ack, closing.
+     */
     private static final int OPEN_STATES = 1 << 1 | 1 << 3 | 1 << 4 | 1 << 5 | 1 << 8 | 1 << 9 | 1 << 11;
 
     private static final int BATCH_SIZE = 400;
@@ -256,9 +259,9 @@ public final class ConnectionReset implements AutoCloseable {
     }
 
     /**
-     * The remote ports of the server's clients whose hosts have left at least this many consecutive retransmissions or window probes
-     * unanswered. A port that another client uses too is omitted, unless that one is as silent. Needs no capability; empty if the kernel has no
-     * socket diagnostics.
+     * The remote ports of the server's clients whose hosts have left at least this many consecutive retransmissions or
+     * window probes unanswered. A port that another client uses too is omitted, unless that one is as silent. Needs no
+     * capability; empty if the kernel has no socket diagnostics.
      */
     public synchronized Set<Integer> unresponsiveClientPorts(int retransmissions) {
         if (fd < 0) {
@@ -286,8 +289,9 @@ public final class ConnectionReset implements AutoCloseable {
     }
 
     /**
-     * Counts the established connections to the server from these remote ports that have fewer unanswered retransmissions than this.
-     * Needs no capability. Returns -1 if the kernel does not show the server's sockets, as behind a port mapping.
+     * Counts the established connections to the server from these remote ports that have fewer unanswered
+     * retransmissions than this. Needs no capability. Returns -1 if the kernel does not show the server's sockets, as
+     * behind a port mapping.
      */
     public synchronized int countResponsiveClients(Set<Integer> clientPorts, int retransmissions) {
         if (fd < 0) {
@@ -314,8 +318,9 @@ public final class ConnectionReset implements AutoCloseable {
     }
 
     /**
-     * The established connections to the server from these remote ports, by port. If clients share a port, the result has the connection
-     * that has carried the most data. Needs no capability; empty if the kernel does not show the server's sockets.
+     * The established connections to the server from these remote ports, by port. If clients share a port, the result
+     * has the connection that has carried the most data. Needs no capability; empty if the kernel does not show the
+     * server's sockets.
      */
     public synchronized Map<Integer, TcpDelivery> deliveries(Set<Integer> clientPorts) {
         if (fd < 0) {
@@ -396,7 +401,10 @@ public final class ConnectionReset implements AutoCloseable {
         return reset(false, () -> true);
     }
 
-    /** Resets the connections to the server from this port of any client. Returns their number; -1 if they cannot be reset. */
+    /**
+     * Resets the connections to the server from this port of any client. Returns their number; -1 if they cannot be
+     * reset.
+     */
     public synchronized int resetClient(int clientPort) {
         if (unavailable != null || fd < 0) {
             return -1;

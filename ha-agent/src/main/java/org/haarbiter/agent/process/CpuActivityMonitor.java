@@ -7,8 +7,8 @@ import java.nio.file.Path;
 import org.haarbiter.common.model.report.StateCause;
 
 /**
- * Decides how long a server may leave a request unanswered, from what its process is doing. A server that works or waits is slow, not
- * hung. Confined to one thread.
+ * Decides how long a server may leave a request unanswered, from what its process is doing. A server that works or
+ * waits is slow, not hung. Confined to one thread.
  */
 public final class CpuActivityMonitor {
     /** The share of one CPU from which a server counts as busy. An idle server's background work uses less. */
@@ -35,7 +35,9 @@ public final class CpuActivityMonitor {
     private String instance = "";
     private long requestedNanos;
     private long cpuNanos = -1;
-    /** The longest timeout that has applied to this request. A server needs a moment to respond once its wait is over. */
+    /**
+     * The longest timeout that has applied to this request. A server needs a moment to respond once its wait is over.
+     */
     private long longestTimeoutMillis;
 
     private StateCause cause = StateCause.OTHER;
@@ -62,7 +64,10 @@ public final class CpuActivityMonitor {
         idleSinceNanos = nowNanos;
     }
 
-    /** Samples the CPU time of a server that has not responded yet. Returns for how long it is known to have used none at all, in ms. */
+    /**
+     * Samples the CPU time of a server that has not responded yet. Returns for how long it is known to have used none
+     * at all, in ms.
+     */
     public long idleMillis(WatchedProcess server, long nowNanos) {
         long currentNanos = server.cpuNanos();
         if (currentNanos < 0 || currentNanos != sampledCpuNanos) {

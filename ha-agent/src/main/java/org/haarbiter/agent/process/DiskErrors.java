@@ -18,16 +18,16 @@ public final class DiskErrors {
     private DiskErrors() {}
 
     /**
-     * True if the device has failed, or its file system is corrupt or read-only. False for a full disk, and for the errors that concern only
-     * this process, such as a lack of file descriptors.
+     * True if the device has failed, or its file system is corrupt or read-only. False for a full disk, and for the
+     * errors that concern only this process, such as a lack of file descriptors.
      */
     public static boolean isFailedDisk(IOException e) {
         return IntStream.of(EIO, EROFS, EUCLEAN).anyMatch(errno -> hasErrno(e, errno));
     }
 
     /**
-     * True if the error only says that this process sees the directory through a read-only mount of a working file system, as under systemd's
-     * {@code ProtectSystem}. Also true if that cannot be ruled out. Reads the mount table.
+     * True if the error only says that this process sees the directory through a read-only mount of a working file
+     * system, as under systemd's {@code ProtectSystem}. Also true if that cannot be ruled out. Reads the mount table.
      */
     public static boolean isCausedBySandbox(IOException e, Path directory) {
         if (!hasErrno(e, EROFS)) {

@@ -8,8 +8,9 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A named lock among the processes of one network namespace. It is an abstract Unix socket, so it needs no directory that they all may
- * write, and the kernel releases it when its process exits. {@code ss -xap} shows the holder. Thread-safe.
+ * A named lock among the processes of one network namespace. It is an abstract Unix socket, so it needs no directory
+ * that they all may write, and the kernel releases it when its process exits. {@code ss -xap} shows the holder.
+ * Thread-safe.
  */
 public final class HostLock implements AutoCloseable {
     private static final int AF_UNIX = 1;

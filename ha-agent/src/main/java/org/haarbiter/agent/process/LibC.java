@@ -30,7 +30,10 @@ final class LibC {
     static final int MSG_NOSIGNAL = 0x4000;
     static final int MSG_DONTWAIT = 0x40;
 
-    /** The numbers of the two pidfd system calls. They are the same on every architecture: both were added after numbering was unified. */
+    /**
+     * The numbers of the two pidfd system calls. They are the same on every architecture: both were added after
+     * numbering was unified.
+     */
     static final long SYS_PIDFD_SEND_SIGNAL = 424;
 
     static final long SYS_PIDFD_OPEN = 434;

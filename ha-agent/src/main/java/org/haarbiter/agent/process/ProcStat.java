@@ -8,7 +8,9 @@ final class ProcStat {
     /** The task is in {@code do_exit}: none of its instructions run again. */
     private static final long PF_EXITING = 0x4;
 
-    /** The task was killed by a signal. The flag is also set while a core dump holds the task before {@code do_exit}. */
+    /**
+     * The task was killed by a signal. The flag is also set while a core dump holds the task before {@code do_exit}.
+     */
     private static final long PF_SIGNALED = 0x400;
 
     private static final long SIGKILL_PENDING = 1L << 8;
@@ -98,7 +100,9 @@ final class ProcStat {
         return state == 'D';
     }
 
-    /** True if only the process's entry is left: its files are closed, and its parent may have started another process. */
+    /**
+     * True if only the process's entry is left: its files are closed, and its parent may have started another process.
+     */
     boolean hasFullyExited() {
         return (state == 'Z' || state == 'X') && threads <= 1;
     }

@@ -11,7 +11,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/** Reads facts about processes from {@code /proc} that need no privileges. All pids are those of the agent's namespace. Stateless. */
+/**
+ * Reads facts about processes from {@code /proc} that need no privileges. All pids are those of the agent's namespace.
+ * Stateless.
+ */
 public final class ProcessTable {
     private static final Pattern LOADER = Pattern.compile("ld[-.].*so[.0-9]*");
 
@@ -21,8 +24,8 @@ public final class ProcessTable {
     private ProcessTable() {}
 
     /**
-     * True if the process executes a program whose file name matches. A wrapper that merely has the name among its arguments does not
-     * match. False if there is no such process.
+     * True if the process executes a program whose file name matches. A wrapper that merely has the name among its
+     * arguments does not match. False if there is no such process.
      */
     public static boolean isRunning(int pid, Pattern program) {
         try {

@@ -16,11 +16,12 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Makes the kernel withhold a server's replies once neither the server nor its agent has sent anything for a while. A server that was
- * paused together with its agent would otherwise acknowledge waiting writes as it resumes, before the agent can fence it.
+ * Makes the kernel withhold a server's replies once neither the server nor its agent has sent anything for a while. A
+ * server that was paused together with its agent would otherwise acknowledge waiting writes as it resumes, before the
+ * agent can fence it.
  *
- * <p>The gate is an nftables table, which needs CAP_NET_ADMIN. It outlives the process, because systemd's watchdog kills an agent that
- * resumes from such a pause. In the notation of nft(8), its output chain is as follows:
+ * <p>The gate is an nftables table, which needs CAP_NET_ADMIN. It outlives the process, because systemd's watchdog
+ * kills an agent that resumes from such a pause. In the notation of nft(8), its output chain is as follows:
  *
  * <pre>
  * RENEWAL                        jump first_packet
@@ -33,14 +34,15 @@ import java.util.stream.Stream;
  * REPLY CLOSED &#64;armed            tcp flags ! rst  oiftype != loopback  drop
  * </pre>
  *
- * <p>RENEWAL is the agent's datagram to the server's port, and REPLY a segment from that port, at the server's address or a virtual IP. Each
- * set holds at most the port, which expires from all but {@code armed}. The gate is CLOSED while neither open set holds it. The server's own
- * traffic keeps it open, so a pause of the agent alone stops no client. Changing the table for each renewal instead would make other
- * firewall tools retry their changes.
+ * <p>RENEWAL is the agent's datagram to the server's port, and REPLY a segment from that port, at the server's address
+ * or a virtual IP. Each set holds at most the port, which expires from all but {@code armed}. The gate is CLOSED while
+ * neither open set holds it. The server's own traffic keeps it open, so a pause of the agent alone stops no client.
+ * Changing the table for each renewal instead would make other firewall tools retry their changes.
  *
- * <p>Only an agent or its stop hook opens a closed gate. It withholds replication too, so the server may have been replaced meanwhile. A table
- * that is restored from saved rules must not cut a server off, though. The chain {@code first_packet} therefore deletes the source port of
- * its first packet from {@code armed}. Its counter is not saved, and in a table that has an agent, that packet is a renewal. Thread-safe.
+ * <p>Only an agent or its stop hook opens a closed gate. It withholds replication too, so the server may have been
+ * replaced meanwhile. A table that is restored from saved rules must not cut a server off, though. The chain
+ * {@code first_packet} therefore deletes the source port of its first packet from {@code armed}. Its counter is not
+ * saved, and in a table that has an agent, that packet is a renewal. Thread-safe.
  */
 public final class ReplyGate implements Closeable {
     private static final int AF_NETLINK = 16;
@@ -128,12 +130,17 @@ public final class ReplyGate implements Closeable {
         return request(message(GET_TABLE, REQUEST, FAMILY_INET, table(server))) == 0;
     }
 
-    /** True if the kernel says that this server has no gate. False after an error, such as a lack of file descriptors. */
+    /**
+     * True if the kernel says that this server has no gate. False after an error, such as a lack of file descriptors.
+     */
     public static boolean isAbsent(InetSocketAddress server) {
         return request(message(GET_TABLE, REQUEST, FAMILY_INET, table(server))) == LibC.ENOENT;
     }
 
-    /** Removes the server's gate, if any. TCP then delivers the replies that it has withheld, unless their connections were reset. */
+    /**
+     * Removes the server's gate, if any. TCP then delivers the replies that it has withheld, unless their connections
+     * were reset.
+     */
     public static void remove(InetSocketAddress server) throws IOException {
         commit(deletion(server));
     }

@@ -163,7 +163,10 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
         return indirect;
     }
 
-    /** True if the server has closed an inherited listening socket. A connection would wait there, and start the next server. */
+    /**
+     * True if the server has closed an inherited listening socket. A connection would wait there, and start the next
+     * server.
+     */
     public boolean hasClosedInheritedListener() {
         SqlProcessLocator.Listener listener = inheritedListener;
         return listener != null && !listener.isOpen();

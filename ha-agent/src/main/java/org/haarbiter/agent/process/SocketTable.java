@@ -20,7 +20,9 @@ import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Reads the socket tables of a network namespace from a directory such as {@code /proc/PID/net}. Inodes are unsigned. */
+/**
+ * Reads the socket tables of a network namespace from a directory such as {@code /proc/PID/net}. Inodes are unsigned.
+ */
 public final class SocketTable {
     private static final String TCP_LISTENING = "0A";
 
@@ -46,7 +48,8 @@ public final class SocketTable {
     /**
      * A listening Unix domain socket.
      *
-     * @param path as the process that bound it wrote it: it may be relative, or an abstract name that begins with {@code @}
+     * @param path as the process that bound it wrote it: it may be relative, or an abstract name that begins with
+     *     {@code @}
      */
     public record UnixListener(String path, int inode) {}
 
@@ -80,7 +83,10 @@ public final class SocketTable {
         return rows;
     }
 
-    /** The inodes of the sockets that may serve a client: TCP listeners, open TCP connections, and Unix domain sockets with a name. */
+    /**
+     * The inodes of the sockets that may serve a client: TCP listeners, open TCP connections, and Unix domain sockets
+     * with a name.
+     */
     static Set<Integer> servingSockets(Path directory) throws IOException {
         Set<Integer> inodes = new HashSet<>();
         for (String[] fields : tcpRows(directory)) {

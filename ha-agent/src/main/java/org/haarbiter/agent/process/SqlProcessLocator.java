@@ -12,9 +12,10 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the process of a MySQL or MariaDB server. {@code SO_PEERCRED} names the process that created the listening socket, which may be
- * systemd, a wrapper or a proxy. So a process counts only if it executes a server program, and is tied to this server by the socket, the
- * data directory or the pid file. Thread-safe; every method reads {@code /proc} again.
+ * Finds the process of a MySQL or MariaDB server. {@code SO_PEERCRED} names the process that created the listening
+ * socket, which may be systemd, a wrapper or a proxy. So a process counts only if it executes a server program, and is
+ * tied to this server by the socket, the data directory or the pid file. Thread-safe; every method reads {@code /proc}
+ * again.
  */
 public final class SqlProcessLocator {
     /** Includes variants such as mysqld-debug, but not the wrappers mysqld_safe and mariadbd-safe. */
@@ -131,10 +132,11 @@ public final class SqlProcessLocator {
     }
 
     /**
-     * True if the socket listens although its server does not run. A connection would then make systemd start a server that an operator
-     * or a rebuild has stopped. False if that cannot be determined.
+     * True if the socket listens although its server does not run. A connection would then make systemd start a server
+     * that an operator or a rebuild has stopped. False if that cannot be determined.
      *
-     * @param exitedPid a server that is known to be exiting, which {@code /proc} may still list as running; -1 if there is none
+     * @param exitedPid a server that is known to be exiting, which {@code /proc} may still list as running; -1 if there
+     *     is none
      */
     public boolean listensWithoutServer(int exitedPid) throws IOException {
         if (listenerInodes(Path.of("/proc/self/net"), Path.of("/")).isEmpty()) {
@@ -156,7 +158,10 @@ public final class SqlProcessLocator {
         return isSameFile(ProcessTable.file(pid, "cwd"), dataDirectory);
     }
 
-    /** The inodes of the listening sockets that are bound to the server's path, given the directory of the socket tables and the root of their paths. */
+    /**
+     * The inodes of the listening sockets that are bound to the server's path, given the directory of the socket tables
+     * and the root of their paths.
+     */
     private List<Integer> listenerInodes(Path tables, Path root) throws IOException {
         List<Integer> inodes = new ArrayList<>();
         for (SocketTable.UnixListener listener : SocketTable.unixListeners(tables)) {

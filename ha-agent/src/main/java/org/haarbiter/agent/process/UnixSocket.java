@@ -69,7 +69,10 @@ public final class UnixSocket implements AutoCloseable {
         }
     }
 
-    /** The pid of the process that created the listening socket, which need not be the server; 0 if it is in another pid namespace. */
+    /**
+     * The pid of the process that created the listening socket, which need not be the server; 0 if it is in another pid
+     * namespace.
+     */
     public int peerPid() throws IOException {
         try (Memory credentials = new Memory(12);
                 Memory length = new Memory(4)) {

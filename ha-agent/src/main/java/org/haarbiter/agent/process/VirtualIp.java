@@ -17,8 +17,9 @@ import java.util.Collections;
 import java.util.List;
 
 /**
- * A virtual IP address on the Ethernet interface that is in its subnet. It is assigned as a /32 or /128, so that it changes no route.
- * Changes use rtnetlink(7), need CAP_NET_ADMIN, and may block while another process reconfigures the network. Immutable.
+ * A virtual IP address on the Ethernet interface that is in its subnet. It is assigned as a /32 or /128, so that it
+ * changes no route. Changes use rtnetlink(7), need CAP_NET_ADMIN, and may block while another process reconfigures the
+ * network. Immutable.
  */
 public final class VirtualIp {
     private static final int AF_INET = 2;
@@ -115,7 +116,10 @@ public final class VirtualIp {
         return current != null && current.getIndex() == device.getIndex();
     }
 
-    /** Linux treats an IPv4 subnet's last address as a broadcast address even if the interface has none set, except in a /31. */
+    /**
+     * Linux treats an IPv4 subnet's last address as a broadcast address even if the interface has none set, except in
+     * a /31.
+     */
     static boolean isSubnetBroadcast(InetAddress address, InetAddress own, int hostBits) {
         return address instanceof Inet4Address
                 && hostBits > 1
@@ -168,7 +172,10 @@ public final class VirtualIp {
         requireSuccess("add", request(RTM_NEWADDR, interfaceIndex, lifetimeSeconds), 0);
     }
 
-    /** Resets the TCP connections at the address, and then removes it. In the other order no reset would reach a waiting client. */
+    /**
+     * Resets the TCP connections at the address, and then removes it. In the other order no reset would reach a waiting
+     * client.
+     */
     public void remove(ConnectionReset connections) throws IOException {
         connections.resetAt(address);
         requireSuccess("remove", request(RTM_DELADDR, interfaceIndex, 0), EADDRNOTAVAIL);

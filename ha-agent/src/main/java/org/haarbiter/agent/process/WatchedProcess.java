@@ -15,8 +15,8 @@ public interface WatchedProcess {
     String exitReason();
 
     /**
-     * Checks the process now. Returns the evidence for its exit, such as "pid 7 is a zombie", or null if it has not exited.
-     * The evidence does not state the exit itself, because every message that quotes it does.
+     * Checks the process now. Returns the evidence for its exit, such as "pid 7 is a zombie", or null if it has not
+     * exited. The evidence does not state the exit itself, because every message that quotes it does.
      */
     @Nullable
     String pollExit();

@@ -149,7 +149,10 @@ public final class DaemonStateSamples {
                         }));
     }
 
-    /** The key and the certificates come from a CA that no longer exists. They are random, so a writer encodes the sample again. */
+    /**
+     * The key and the certificates come from a CA that no longer exists. They are random, so a writer encodes the
+     * sample again.
+     */
     public static List<StateSample> tlsDirectory() {
         return List.of(
                 new StateSample(

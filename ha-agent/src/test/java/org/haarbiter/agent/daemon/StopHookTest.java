@@ -96,7 +96,10 @@ class StopHookTest {
                 .isPositive();
     }
 
-    /** Runs the hook on a primary whose first probe times out. Returns the arguments of the first call of each engine method. */
+    /**
+     * Runs the hook on a primary whose first probe times out. Returns the arguments of the first call of each engine
+     * method.
+     */
     private Map<String, Object[]> firstCalls(HandedOverLease lease) {
         Map<String, Object[]> calls = new HashMap<>();
         Engine target = new MemoryEngine(fleet, primary);

@@ -30,8 +30,8 @@ import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The agent reads the files that each release has left on a host, and writes files that the release reads after a rollback. The samples
- * are defined in the packages of their writers.
+ * The agent reads the files that each release has left on a host, and writes files that the release reads after a
+ * rollback. The samples are defined in the packages of their writers.
  */
 class AgentStateFormatTest {
     private static final List<StateSample> SAMPLES = Stream.of(

@@ -4,11 +4,13 @@ import java.nio.file.Path;
 import org.haarbiter.agent.process.ServerProcess;
 
 /**
- * One content of a file that outlasts an agent. Each step gets a directory of its own, which stands for all of the agent's directories.
+ * One content of a file that outlasts an agent. Each step gets a directory of its own, which stands for all of the
+ * agent's directories.
  *
  * @param name the file's name, followed by {@code @VARIANT} if it has several samples
  * @param write makes the production code write the file
- * @param read makes the production code read it, and asserts the values: most readers take a damaged file for an absent one
+ * @param read makes the production code read it, and asserts the values: most readers take a damaged file for an absent
+ *     one
  */
 public record StateSample(String name, Growth growth, FileStep write, FileStep read) {
     /** A server process, as the state files identify it. */

@@ -54,7 +54,10 @@ class ExitEventsTest {
         assertThat(ExitEvents.subscriptionError(datagram(0x80000000, PID), 76)).isZero();
     }
 
-    /** The subscription's self-test has 300 ms, which a busy machine can miss. That must not look like a missing kernel feature. */
+    /**
+     * The subscription's self-test has 300 ms, which a busy machine can miss. That must not look like a missing kernel
+     * feature.
+     */
     private static ExitEvents subscribe() {
         ExitEvents events = new ExitEvents();
         for (int retries = 0; retries < 5 && events.unavailable() != null; retries++) {

@@ -221,7 +221,10 @@ class ServerProcessTest {
         }
     }
 
-    /** A large server keeps its sockets until its memory is freed. Here a second thread keeps them, for as long as the test needs. */
+    /**
+     * A large server keeps its sockets until its memory is freed. Here a second thread keeps them, for as long as the
+     * test needs.
+     */
     @Test
     void clientsOfExitingServerAreResetAndRefused() throws Exception {
         Process child = startPython("""

@@ -179,7 +179,10 @@ public final class GroupInspection {
                 .toList();
     }
 
-    /** No read-only statement makes one server contact another, so the triangle inequality has to bound their round trip. */
+    /**
+     * No read-only statement makes one server contact another, so the triangle inequality has to bound their round
+     * trip.
+     */
     private List<InspectionReport.CommitWait> commitWaits(TopologyNode root) {
         List<InspectionReport.CommitWait> waits = new ArrayList<>();
         long measured = assessment(root).ackWaitMicros();

@@ -29,8 +29,8 @@ import org.haarbiter.common.model.text.TextSanitizer;
 import org.haarbiter.common.settings.Credentials;
 
 /**
- * Writes the files of {@code hactl inspect --write}: one directory for each member. Only their owner can read them, because some contain
- * new passwords.
+ * Writes the files of {@code hactl inspect --write}: one directory for each member. Only their owner can read them,
+ * because some contain new passwords.
  *
  * @param masters the addresses at which the masters listen for agents
  */
@@ -39,7 +39,10 @@ public record HostFileWriter(Path directory, String group, String site, List<Hos
     private static final String AGENT_CREDENTIALS = "agent-credentials.yaml";
     private static final String REPLICATION_CREDENTIALS = "replication-credentials.yaml";
 
-    /** Throws unless the directory is missing or empty. Files of two runs must not be mixed, because their passwords differ. */
+    /**
+     * Throws unless the directory is missing or empty. Files of two runs must not be mixed, because their passwords
+     * differ.
+     */
     public void requireEmptyDirectory() throws CliException {
         String[] entries = directory.toFile().list();
         if (Files.exists(directory, LinkOption.NOFOLLOW_LINKS) && (entries == null || entries.length > 0)) {
@@ -52,7 +55,8 @@ public record HostFileWriter(Path directory, String group, String site, List<Hos
     /**
      * Writes the files of an inspection that {@linkplain GroupInspection#hasPlan has a plan}, and returns their paths.
      *
-     * @throws CliException if a member is known only by a loopback address, or a file exists or cannot be written; files already written remain
+     * @throws CliException if a member is known only by a loopback address, or a file exists or cannot be written;
+     *     files already written remain
      */
     public List<String> write(GroupInspection inspection) throws CliException {
         List<HostPort> loopback = inspection.assessments().keySet().stream()
@@ -141,7 +145,10 @@ public record HostFileWriter(Path directory, String group, String site, List<Hos
         return "user: " + account.user() + "\npassword: " + account.password() + "\n";
     }
 
-    /** 32 characters, MySQL's limit for replication. The prefix satisfies password policies that demand all character classes. */
+    /**
+     * 32 characters, MySQL's limit for replication. The prefix satisfies password policies that demand all character
+     * classes.
+     */
     private static String newPassword() {
         byte[] random = new byte[21];
         new SecureRandom().nextBytes(random);

@@ -53,8 +53,8 @@ public record InspectionReport(
     /**
      * How long a commit waits for an acknowledgement.
      *
-     * @param replica the replica whose network round trip is estimated from hactl's own; null for the mean wait that the primary has
-     *     measured itself, in which case both limits are equal
+     * @param replica the replica whose network round trip is estimated from hactl's own; null for the mean wait that
+     *     the primary has measured itself, in which case both limits are equal
      */
     public record CommitWait(@Nullable String replica, long minMicros, long maxMicros) {}
 

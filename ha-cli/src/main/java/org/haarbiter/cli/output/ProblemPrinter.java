@@ -51,8 +51,8 @@ public final class ProblemPrinter {
     }
 
     /**
-     * Like {@link #print}, but a repeated problem takes one entry, and acknowledged warnings are only counted. So are the entries beyond
-     * the limit, unless they are critical or failures.
+     * Like {@link #print}, but a repeated problem takes one entry, and acknowledged warnings are only counted. So are
+     * the entries beyond the limit, unless they are critical or failures.
      */
     public void printSummary(List<Problem> problems, int limit) {
         if (problems.isEmpty()) {

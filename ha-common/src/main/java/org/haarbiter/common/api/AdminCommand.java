@@ -112,7 +112,8 @@ public sealed interface AdminCommand {
     record ClearCooldown(String group, String actor, String reason) implements AdminCommand {}
 
     /**
-     * Acknowledges a standing warning, which then has the severity {@code acknowledged}. A critical problem keeps its severity.
+     * Acknowledges a standing warning, which then has the severity {@code acknowledged}. A critical problem keeps its
+     * severity.
      *
      * @param group null for every group and the masters
      * @param code the problem code
@@ -122,8 +123,8 @@ public sealed interface AdminCommand {
             implements AdminCommand {}
 
     /**
-     * Reverses a change of policy, DNS records, endpoints, traffic classes or shared settings, or a switchover. Requires the role that
-     * the change required. Rejected if the change has been superseded.
+     * Reverses a change of policy, DNS records, endpoints, traffic classes or shared settings, or a switchover.
+     * Requires the role that the change required. Rejected if the change has been superseded.
      *
      * @param id the change, as listed by {@code GET /v1/changes}
      */
@@ -231,8 +232,8 @@ public sealed interface AdminCommand {
     record ClearEndpointOverride(String group, String member, String actor, String reason) implements EndpointScoped {}
 
     /**
-     * Prepares the servers of an observed group and adopts it, or resumes that. Rejected until the agents have reported their plans,
-     * which the first attempt requests.
+     * Prepares the servers of an observed group and adopts it, or resumes that. Rejected until the agents have reported
+     * their plans, which the first attempt requests.
      *
      * @param noSwitchover keep the primary, even if it needs a restart
      * @param ignoreUnmanagedReplicas proceed although replicas without an agent are connected to the primary
@@ -241,8 +242,8 @@ public sealed interface AdminCommand {
             implements AdminOnly {}
 
     /**
-     * Stops managing a group and restores the settings of its servers, or resumes that. Rejected until the agents have reported their
-     * plans, which the first attempt requests.
+     * Stops managing a group and restores the settings of its servers, or resumes that. Rejected until the agents have
+     * reported their plans, which the first attempt requests.
      *
      * @param noSwitchover keep the primary, even if it needs a restart or is not the original primary
      */
@@ -307,12 +308,14 @@ public sealed interface AdminCommand {
     /**
      * Creates a join token, {@code ID.SECRET.PIN}. The client generates the ID and the secret, which it does not send.
      *
-     * @param group the group that agents may join, or a prefix of groups followed by {@code *} for a fleet token; null if and only if {@code master} is true
+     * @param group the group that agents may join, or a prefix of groups followed by {@code *} for a fleet token; null
+     *     if and only if {@code master} is true
      * @param member the only member that may join, which is thereby accepted; null for any
      * @param id 8 hexadecimal digits
      * @param hash the SHA-256 of the secret, which is 32 hexadecimal digits
      * @param hosts the hosts that an agent may claim besides the address that it connects from; null for none
-     * @param uses how many hosts can join with it, from 1 to 64, or to 10,000 for a fleet token; null for 1 with {@code member}, 100 for a fleet token, and otherwise 5
+     * @param uses how many hosts can join with it, from 1 to 64, or to 10,000 for a fleet token; null for 1 with
+     *     {@code member}, 100 for a fleet token, and otherwise 5
      * @param durationMillis the lifetime, from one second to one day
      */
     record CreateToken(
@@ -331,7 +334,8 @@ public sealed interface AdminCommand {
     /**
      * Changes shared settings on all masters.
      *
-     * @param settings the new values by key, in the form of {@code GET /v1/config}; an empty value removes a key or a section
+     * @param settings the new values by key, in the form of {@code GET /v1/config}; an empty value removes a key or a
+     *     section
      * @param expectedVersion reject the command unless the settings are at this version; 0 for any
      */
     record SetConfig(SortedMap<String, String> settings, long expectedVersion, String actor, String reason)
@@ -379,7 +383,8 @@ public sealed interface AdminCommand {
     record TransferLeader(String member, String actor, String reason) implements MasterScoped {}
 
     /**
-     * Ends an upgrade by activating its format version, which rules out a rollback. All masters and the connected agents must support it.
+     * Ends an upgrade by activating its format version, which rules out a rollback. All masters and the connected
+     * agents must support it.
      *
      * @param version the format version of the installed release
      */

@@ -25,7 +25,8 @@ import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 
 /**
- * The state of an arbiter cluster at one log index. Its JSON is both the response to {@code GET /v1/backup} and a backup file.
+ * The state of an arbiter cluster at one log index. Its JSON is both the response to {@code GET /v1/backup} and a
+ * backup file.
  *
  * @param formatVersion the format version of the state
  * @param cluster the {@code cluster-id}

@@ -5,8 +5,8 @@ import java.util.List;
 /**
  * A group's DNS records.
  *
- * @param state {@code current} (at least one authoritative server responds, and all that do serve the current epoch), {@code pending} or {@code none}
- *     (the arbiter does not manage DNS for the group)
+ * @param state {@code current} (at least one authoritative server responds, and all that do serve the current epoch),
+ *     {@code pending} or {@code none} (the arbiter does not manage DNS for the group)
  * @param epoch the epoch of the desired records; 0 if there are none
  * @param publishedEpoch the latest epoch that was served
  * @param detail while pending, the cause and the remedy

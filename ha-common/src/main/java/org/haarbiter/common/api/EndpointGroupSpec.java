@@ -8,7 +8,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings of an endpoint group, as given to {@code set-endpoints} and returned by {@code GET /v1/endpoints/{name}}.
+ * The settings of an endpoint group, as given to {@code set-endpoints} and returned by {@code
+ * GET /v1/endpoints/{name}}.
  *
  * @param ttlSeconds the TTL, 0 to 86400
  * @param mode {@code all}: the name resolves to every endpoint in service; {@code first}: only to those with the lowest

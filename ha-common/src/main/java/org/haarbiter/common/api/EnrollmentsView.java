@@ -32,7 +32,8 @@ public record EnrollmentsView(
      * A join token without its secret.
      *
      * @param id the first part of the token
-     * @param group the group that agents may join, or a prefix followed by {@code *}; empty for a token that joins masters
+     * @param group the group that agents may join, or a prefix followed by {@code *}; empty for a token that joins
+     *     masters
      * @param member the only member that may join; empty for any
      * @param hosts the hosts that an agent may claim besides the address that it connects from
      * @param usesLeft how many more hosts can join with it

@@ -24,8 +24,8 @@ public record GroupHistoryView(
      *
      * @param timestampMillis the start of the interval, in ms since the epoch
      * @param lagMillis the lag of the in-sync replica that was furthest behind; null if no replica reported its lag
-     * @param commitWaitMillis how long the primary's commits had waited without any acknowledgement from a replica; null
-     *     if the primary did not report it
+     * @param commitWaitMillis how long the primary's commits had waited without any acknowledgement from a replica;
+     *     null if the primary did not report it
      */
     public record HistorySample(
             long timestampMillis,

@@ -52,7 +52,8 @@ public record GroupSummary(
      * @param healthyMembers the number of members that are reachable, running and fulfilling their role
      * @param syncReplicas the replicas that acknowledge commits; empty if commits wait for none
      * @param maxLagMillis the largest lag among the replicas; null if unknown
-     * @param failoverMillis how long a failover would take now, in ms, without failure detection; null if none could succeed
+     * @param failoverMillis how long a failover would take now, in ms, without failure detection; null if none could
+     *     succeed
      * @param unreachableSites the sites in which all of the group's members are unreachable
      * @param unhealthySites the site of each unhealthy member, one element per member
      * @param problemSites the site of each member that has a problem, by member name

@@ -11,15 +11,16 @@ import org.jspecify.annotations.Nullable;
  * @param engine {@code mysql}, {@code mariadb} ...; empty if unknown
  * @param state the label of a {@link GroupState}
  * @param epoch the fencing token; 0 until the group is adopted
- * @param phase {@code steady}, {@code drilling}, {@code sealing}, {@code preparing}, {@code draining}, {@code electing} or
- *     {@code promoting}; {@code none} until the group is adopted
+ * @param phase {@code steady}, {@code drilling}, {@code sealing}, {@code preparing}, {@code draining}, {@code electing}
+ *     or {@code promoting}; {@code none} until the group is adopted
  * @param phaseDetail what the phase is waiting for; empty when steady
  * @param phaseMillis how long the responding master has seen the group in this phase
  * @param primary the current or designated primary; empty until the group is adopted
  * @param guarantees the group's write guarantees
  * @param pause the pause that applies to the group; null if there is none
  * @param settings the configured or default settings; null until the group is adopted
- * @param defaultPolicy the policy that the masters' settings give this group unless an operator changes it; null until it is adopted
+ * @param defaultPolicy the policy that the masters' settings give this group unless an operator changes it; null until
+ *     it is adopted
  * @param scheduled the scheduled switchover; null if there is none
  * @param members sorted by name
  * @param dns the group's DNS records

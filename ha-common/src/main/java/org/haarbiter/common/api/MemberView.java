@@ -80,8 +80,8 @@ public record MemberView(
      *     lease has expired, null if the responding master is not the leader
      * @param syncReplicas the number of replicas that currently acknowledge the member's commits; null if unknown
      * @param requiredAcks the number of acks that the member's commits wait for; null if unknown
-     * @param ackRole of a replica: {@code sync} (it acknowledges commits), {@code leaving} (it is told to stop, but a failover may still need
-     *     it) or {@code async}. Empty for any other member, and until the group is adopted
+     * @param ackRole of a replica: {@code sync} (it acknowledges commits), {@code leaving} (it is told to stop, but a
+     *     failover may still need it) or {@code async}. Empty for any other member, and until the group is adopted
      */
     public record Writes(
             boolean writable,

@@ -44,7 +44,8 @@ public record PlanView(
     /**
      * The expected write outage.
      *
-     * @param expectedMillis the estimate from the candidate's backlog for a failover, and from earlier switchovers for a switchover; null if unknown
+     * @param expectedMillis the estimate from the candidate's backlog for a failover, and from earlier switchovers for
+     *     a switchover; null if unknown
      * @param description the estimate in human-readable form
      */
     public record Outage(@Nullable Long expectedMillis, String description) {}

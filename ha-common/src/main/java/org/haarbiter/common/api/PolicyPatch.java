@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
  *     members are left unchanged
  * @param rebuild who rebuilds a member that has diverged or is missing purged transactions: {@code manual} or
  *     {@code automatic}
- * @param survive what the group must survive: {@code host}, {@code site}, or {@code auto} for {@code site} if its members are in
- *     several sites
+ * @param survive what the group must survive: {@code host}, {@code site}, or {@code auto} for {@code site} if its
+ *     members are in several sites
  */
 public record PolicyPatch(
         @Nullable String durability,

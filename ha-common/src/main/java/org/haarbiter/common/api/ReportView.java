@@ -5,14 +5,15 @@ import org.haarbiter.common.model.Problem;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The write availability and capacity of groups. The report sums the outages in the audit log, with or without a switch; see
- * {@link OutageView}.
+ * The write availability and capacity of groups. The report sums the outages in the audit log, with or without a
+ * switch; see {@link OutageView}.
  *
  * @param cluster the arbiter cluster ID
  * @param respondingMaster the master whose audit log the report is based on
  * @param fromMillis the wall-clock start: the requested time, or the start of that master's audit log if that is later
  * @param toMillis the wall-clock end
- * @param incomplete true if that audit log starts over a minute after the requested time, so that outages may be missing
+ * @param incomplete true if that audit log starts over a minute after the requested time, so that outages may be
+ *     missing
  * @param targetPercent the availability target, such as 99.99
  * @param groups sorted by name
  * @param sites sorted by name; a site counts the time during which it hosted a group's primary
@@ -113,8 +114,8 @@ public record ReportView(
     /**
      * A write outage.
      *
-     * @param epoch the epoch of the first switch of the outage; if that switch failed, another one ended the outage. 0 if the
-     *     outage had no switch
+     * @param epoch the epoch of the first switch of the outage; if that switch failed, another one ended the outage. 0
+     *     if the outage had no switch
      * @param site the old primary's site
      * @param planned true if an operator requested the switch and the primary was healthy
      * @param drill true if a drill caused the outage
@@ -160,8 +161,8 @@ public record ReportView(
      * @param limit the usage at which the resource is exhausted
      * @param historyDays the number of daily peaks that the forecast is based on
      * @param growthPerDay the trend, as a fraction of the limit per day; null if the history is too short
-     * @param exhaustedAtMillis the wall-clock time at which the trend reaches the limit; null without steady growth, or if that
-     *     is more than a year away
+     * @param exhaustedAtMillis the wall-clock time at which the trend reaches the limit; null without steady growth, or
+     *     if that is more than a year away
      */
     public record Capacity(
             String group,

@@ -36,14 +36,15 @@ public record SiteLossView(String site, Quorum masters, List<GroupForecast> grou
      * @param group its name
      * @param priority 1 fails over first, 9 last; 0 until the group is adopted
      * @param primary the current primary; empty until the group is adopted
-     * @param outcome {@code stops}, {@code unknown} (the group has no working primary now, or is not adopted), {@code fails-over},
-     *     {@code continues} (with the same primary) or {@code unaffected}
-     * @param acks who acknowledges commits afterwards: {@code remote} (only replicas outside the primary's site), {@code local} or
-     *     {@code none}; empty if the outcome is {@code stops} or {@code unknown}
-     * @param candidates the members of which one would be promoted, the likeliest first; empty unless the group fails over
+     * @param outcome {@code stops}, {@code unknown} (the group has no working primary now, or is not adopted),
+     *     {@code fails-over}, {@code continues} (with the same primary) or {@code unaffected}
+     * @param acks who acknowledges commits afterwards: {@code remote} (only replicas outside the primary's site),
+     *     {@code local} or {@code none}; empty if the outcome is {@code stops} or {@code unknown}
+     * @param candidates the members of which one would be promoted, the likeliest first; empty unless the group fails
+     *     over
      * @param toSites the sites of the candidates, in the same order and without repetitions
-     * @param waitMillis the longest time for which writes wait on the arbiter's timeouts; the election of a leader, the queue of failovers
-     *     and the promotion add to it. Null if writes stop, or the arbiter does not control the time
+     * @param waitMillis the longest time for which writes wait on the arbiter's timeouts; the election of a leader, the
+     *     queue of failovers and the promotion add to it. Null if writes stop, or the arbiter does not control the time
      * @param loss the confirmed writes that may be lost, such as {@code nothing}
      * @param reason the explanation, in sentences
      * @param remedy what to do beforehand if writes would stop; otherwise empty

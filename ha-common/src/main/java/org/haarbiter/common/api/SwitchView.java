@@ -72,8 +72,8 @@ public record SwitchView(
      *
      * @param dataLossAccepted true if an operator accepted the loss of acknowledged writes
      * @param basis the kind of evidence on which the new primary was selected; null until one is
-     * @param loss which acknowledged writes may be lost, including those of the switches that this one superseded; null until a
-     *     primary is selected
+     * @param loss which acknowledged writes may be lost, including those of the switches that this one superseded; null
+     *     until a primary is selected
      * @param proof why no acknowledged write is lost, or what may be lost; empty until a candidate is selected
      * @param targetPosition the position up to which data was preserved; empty until a candidate is selected
      */

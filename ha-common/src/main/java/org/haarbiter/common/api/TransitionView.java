@@ -7,8 +7,8 @@ import java.util.List;
  *
  * @param group the group
  * @param command {@code adopt} or {@code release}; empty if the group has had neither
- * @param state of a plan: {@code planning} until the agents have answered, then {@code ready}, {@code rejected}, or {@code done} if
- *     there is nothing to do. Of the progress: {@code running}, {@code blocked} or {@code done}
+ * @param state of a plan: {@code planning} until the agents have answered, then {@code ready}, {@code rejected}, or
+ *     {@code done} if there is nothing to do. Of the progress: {@code running}, {@code blocked} or {@code done}
  * @param message the current step, the result, or the obstacle
  * @param changes the pending changes of the servers
  * @param steps the steps of a plan, in order

@@ -61,7 +61,9 @@ public final class CertificateRenewer implements AutoCloseable {
         this.roster = files.roster();
     }
 
-    /** Whether a third of the lifetime has passed. Expiry stops writes, so most of it is left for repairing a failure. */
+    /**
+     * Whether a third of the lifetime has passed. Expiry stops writes, so most of it is left for repairing a failure.
+     */
     public static boolean isDue(X509Certificate certificate, Instant now) {
         return elapsedShare(certificate, now) >= 1.0 / 3;
     }
@@ -94,8 +96,8 @@ public final class CertificateRenewer implements AutoCloseable {
     }
 
     /**
-     * Records that a master has read a heartbeat. Until then the agent may be waiting for its acceptance, and does not ask for a database
-     * certificate: thousands of such agents would overload the join port. Does not block.
+     * Records that a master has read a heartbeat. Until then the agent may be waiting for its acceptance, and does not
+     * ask for a database certificate: thousands of such agents would overload the join port. Does not block.
      */
     public synchronized void onHeard() {
         if (!heard && !scheduler.isShutdown()) {

@@ -31,7 +31,10 @@ import org.haarbiter.common.tls.Pem;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsDirectory;
 
-/** Keeps the files for an agent's database server current in its {@link TlsDirectory}. Calls block. Confined to one thread. */
+/**
+ * Keeps the files for an agent's database server current in its {@link TlsDirectory}. Calls block. Confined to one
+ * thread.
+ */
 public final class DatabaseCertificateRenewer {
 
     /** Not an EC key, which some database clients reject. */
@@ -79,7 +82,9 @@ public final class DatabaseCertificateRenewer {
         fetchedAtVersion = roster.version();
     }
 
-    /** Replaces all files. The certificate is last, so that {@link #isComplete} notices an interrupted change of the CA. */
+    /**
+     * Replaces all files. The certificate is last, so that {@link #isComplete} notices an interrupted change of the CA.
+     */
     private void issue(Roster roster, Instant now) throws JoinException, IOException, GeneralSecurityException {
         KeyPairGenerator generator = KeyPairGenerator.getInstance("RSA");
         generator.initialize(RSA_BITS);
@@ -140,8 +145,8 @@ public final class DatabaseCertificateRenewer {
     }
 
     /**
-     * The CRL also lists the agents that a revoked master has certified. Such an entry disappears when its agent joins again, which
-     * does not change the roster.
+     * The CRL also lists the agents that a revoked master has certified. Such an entry disappears when its agent joins
+     * again, which does not change the roster.
      */
     private boolean mayBeStale(Set<BigInteger> listed, Roster roster, Instant now) {
         Set<BigInteger> permanent =

@@ -25,7 +25,9 @@ import org.haarbiter.common.tls.PeerVerifier;
 import org.haarbiter.common.tls.Pem;
 import org.haarbiter.common.tls.TlsDirectory;
 
-/** Enrolls a host with a join token. The token is sent only to a master that matches its pin. Calls block. Immutable. */
+/**
+ * Enrolls a host with a join token. The token is sent only to a master that matches its pin. Calls block. Immutable.
+ */
 public final class JoinClient {
     /** Covers the start of a master, or an election. */
     private static final Duration RETRY_FOR = Duration.ofSeconds(15);
@@ -75,7 +77,10 @@ public final class JoinClient {
         return connect(master, token, JoinRequest.newBuilder().setGroup(group));
     }
 
-    /** As {@link #connect(HostPort, JoinToken)}, for an agent that has joined before with this key, and has this version of the roster. */
+    /**
+     * As {@link #connect(HostPort, JoinToken)}, for an agent that has joined before with this key, and has this version
+     * of the roster.
+     */
     public static JoinClient reconnect(
             HostPort master, JoinToken token, String group, String member, String keyId, long rosterVersion)
             throws JoinException {
@@ -115,7 +120,9 @@ public final class JoinClient {
         return scope.body().getAdopted();
     }
 
-    /** After {@link #reconnect}: true if {@link #enrollAgent} would only replace a certificate that the masters accept. */
+    /**
+     * After {@link #reconnect}: true if {@link #enrollAgent} would only replace a certificate that the masters accept.
+     */
     public boolean isEnrolled() {
         return scope.body().getEnrolled();
     }

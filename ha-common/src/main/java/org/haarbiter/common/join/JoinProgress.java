@@ -3,7 +3,8 @@ package org.haarbiter.common.join;
 import java.util.Locale;
 
 /**
- * How far a new member is from being a replica. Its agent serves this at {@link #PATH} of its metrics port, for {@code ha-agent join} on the same host.
+ * How far a new member is from being a replica. Its agent serves this at {@link #PATH} of its metrics port, for
+ * {@code ha-agent join} on the same host.
  *
  * @param message the current step or obstacle, in complete sentences on one line
  */

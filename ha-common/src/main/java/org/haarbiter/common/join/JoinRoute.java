@@ -16,7 +16,10 @@ public enum JoinRoute {
     RENEW_AGENT,
     /** Returns the replication password of the calling agent's group, and records the agent's progress with it. */
     REPLICATION_PASSWORD,
-    /** Returns the CA and the CRL of the calling agent's database servers, and a certificate for the request's RSA key if it has one. */
+    /**
+     * Returns the CA and the CRL of the calling agent's database servers, and a certificate for the request's RSA key
+     * if it has one.
+     */
     CERTIFY_DATABASE,
     /** Reissues the intermediate CA of the calling master. Only the master with the root key does this. */
     RENEW_INTERMEDIATE,

@@ -43,7 +43,9 @@ public record JoinToken(String id, String secret, String pin) {
         return HexFormat.of().formatHex(random);
     }
 
-    /** 160 bits of the SHA-256 of the root CAs, in PEM, and of the cluster ID: several clusters may share a company CA. */
+    /**
+     * 160 bits of the SHA-256 of the root CAs, in PEM, and of the cluster ID: several clusters may share a company CA.
+     */
     public static String pin(String cluster, String ca) {
         return KeyIds.sha256((cluster.length() + ":" + cluster + ca).getBytes(StandardCharsets.UTF_8))
                 .substring(0, 40);

@@ -8,8 +8,8 @@ import java.util.logging.LogRecord;
 import org.haarbiter.common.os.DaemonThreads;
 
 /**
- * Passes log records to another handler on a dedicated thread, so that a slow or blocked output never delays the caller. Records that
- * exceed the queue's capacity are dropped, and a later line reports their number. Thread-safe.
+ * Passes log records to another handler on a dedicated thread, so that a slow or blocked output never delays the
+ * caller. Records that exceed the queue's capacity are dropped, and a later line reports their number. Thread-safe.
  */
 final class AsyncHandler extends Handler {
     static final int CAPACITY = 2_048;

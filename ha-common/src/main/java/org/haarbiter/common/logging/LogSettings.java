@@ -16,7 +16,9 @@ public record LogSettings(LogLevel level, LogFormat format) {
         return new LogSettings(section.oneOf("level", DEFAULTS.level), section.oneOf("format", DEFAULTS.format));
     }
 
-    /** Combines the settings of two servers that share a process: the more verbose level, and JSON if either uses it. */
+    /**
+     * Combines the settings of two servers that share a process: the more verbose level, and JSON if either uses it.
+     */
     public LogSettings merge(LogSettings other) {
         return new LogSettings(
                 level.compareTo(other.level) > 0 ? level : other.level,

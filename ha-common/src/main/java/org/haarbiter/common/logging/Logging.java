@@ -27,7 +27,10 @@ public final class Logging {
     private static final Logger PROTOBUF = Logger.getLogger("com.google.protobuf");
     private static final Logger ARBITER = Logger.getLogger("org.haarbiter");
 
-    /** Has the daemon's own handler. The JDK removes the handlers of all named loggers at shutdown, while a daemon still stops. */
+    /**
+     * Has the daemon's own handler. The JDK removes the handlers of all named loggers at shutdown, while a daemon still
+     * stops.
+     */
     private static final Logger OUTPUT = Logger.getAnonymousLogger();
 
     private static final InheritableThreadLocal<String> LABEL = new InheritableThreadLocal<>();
@@ -54,8 +57,8 @@ public final class Logging {
     }
 
     /**
-     * Like {@link #configure()}, but a dedicated thread writes the lines, so logging never blocks. A normal exit writes the pending lines;
-     * call {@link #flush} before {@link Runtime#halt}.
+     * Like {@link #configure()}, but a dedicated thread writes the lines, so logging never blocks. A normal exit writes
+     * the pending lines; call {@link #flush} before {@link Runtime#halt}.
      */
     public static void configureAsync() {
         configure(AsyncHandler::new);
@@ -96,8 +99,8 @@ public final class Logging {
     }
 
     /**
-     * Whether a stream is connected to the journal. The variable alone does not show that, because a process inherits it
-     * even if its output is redirected; see systemd.exec(5).
+     * Whether a stream is connected to the journal. The variable alone does not show that, because a process inherits
+     * it even if its output is redirected; see systemd.exec(5).
      *
      * @param journalStream the value of JOURNAL_STREAM, {@code DEVICE:INODE} in decimal; null if it is not set
      */

@@ -20,7 +20,9 @@ public record DataLoss(Kind kind, long maxMillis, String missing) {
     public enum Kind {
         /** The new primary has every acknowledged write. */
         NONE,
-        /** The latest writes may be lost, within the lag limits of the group's policy or the persistence of a server. */
+        /**
+         * The latest writes may be lost, within the lag limits of the group's policy or the persistence of a server.
+         */
         BOUNDED,
         /** Writes may be lost, and no limit is known. */
         UNKNOWN;

@@ -14,7 +14,8 @@ import java.util.regex.Pattern;
  * @param token differs between two logs that reach the same epoch and revision by different decisions
  * @param primary the member that may be writable after this decision; empty until a switch has selected one
  * @param releasedEpoch the epoch at which the group was released; 0 unless that is the latest decision
- * @param signature proves that the masters gave this stamp to this member; matches {@link #SIGNATURE}. Agents only store it
+ * @param signature proves that the masters gave this stamp to this member; matches {@link #SIGNATURE}. Agents only
+ *     store it
  */
 public record EpochStamp(
         long groupId, long epoch, long revision, long token, String primary, long releasedEpoch, String signature) {

@@ -3,7 +3,10 @@ package org.haarbiter.common.model;
 import java.util.Comparator;
 import java.util.regex.Pattern;
 
-/** The names of the Elasticsearch indices behind an alias. Agents and stream consumers must agree on which is the newest. */
+/**
+ * The names of the Elasticsearch indices behind an alias. Agents and stream consumers must agree on which is the
+ * newest.
+ */
 public final class IndexNames {
     /** Orders index names as rollovers create them: a rollover of {@code orders-1} creates {@code orders-000002}. */
     public static final Comparator<String> OLDEST_FIRST = Comparator.comparing(IndexNames::sortKey);
@@ -18,7 +21,10 @@ public final class IndexNames {
 
     private IndexNames() {}
 
-    /** The name under which the index was written. Each cluster's lifecycle management renames it at another time, and differently. */
+    /**
+     * The name under which the index was written. Each cluster's lifecycle management renames it at another time, and
+     * differently.
+     */
     public static String original(String index) {
         return LIFECYCLE_AFFIX.matcher(index).replaceAll("");
     }

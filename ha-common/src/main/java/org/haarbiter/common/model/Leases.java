@@ -10,16 +10,17 @@ public final class Leases {
     private Leases() {}
 
     /**
-     * How long the agent of a former primary with waiting commits puts its seal off while no candidate is selected, in ms. The masters must
-     * wait longer than this for that seal.
+     * How long the agent of a former primary with waiting commits puts its seal off while no candidate is selected, in
+     * ms. The masters must wait longer than this for that seal.
      */
     public static long selectionWaitMillis(long leaseMillis) {
         return SELECTION_WAIT_LEASES * leaseMillis;
     }
 
     /**
-     * The time without a master's response after which the agent of a sync replica seals it, if it has also had no contact with its source
-     * for a lease. The leader may then drop it from the sync set, so it must not reconnect without a new goal. In ms.
+     * The time without a master's response after which the agent of a sync replica seals it, if it has also had no
+     * contact with its source for a lease. The leader may then drop it from the sync set, so it must not reconnect
+     * without a new goal. In ms.
      */
     public static long ackLeaseMillis(long leaseMillis) {
         return 2 * leaseMillis;

@@ -4,18 +4,18 @@ import java.util.Comparator;
 import java.util.Objects;
 
 /**
- * A condition that an operator should know about. Agents and masters report problems in this form, and the API, {@code hactl}, the
- * console and the metrics pass them on. Code may depend on {@code code}, {@code severity} and {@code subject}; the texts are only
- * displayed. Instances are immutable.
+ * A condition that an operator should know about. Agents and masters report problems in this form, and the API,
+ * {@code hactl}, the console and the metrics pass them on. Code may depend on {@code code}, {@code severity} and
+ * {@code subject}; the texts are only displayed. Instances are immutable.
  *
  * @param code the kind of problem
  * @param severity how much this occurrence matters; one code may occur with different severities
- * @param subject the name of the affected member, group, master, site, zone or endpoint. An engine leaves it empty, and the member's
- *     name is filled in by {@link #withSubject}
+ * @param subject the name of the affected member, group, master, site, zone or endpoint. An engine leaves it empty, and
+ *     the member's name is filled in by {@link #withSubject}
  * @param message the fact and its cause, without the subject as a prefix
  * @param remedy what the operator should do; empty if the problem clears without intervention
- * @param command the arguments of the {@code hactl} command that applies the remedy, without {@code --reason}, such as {@code clear-cooldown
- *     orders}; empty if there is none. The console offers it as a button
+ * @param command the arguments of the {@code hactl} command that applies the remedy, without {@code --reason}, such as
+ *     {@code clear-cooldown orders}; empty if there is none. The console offers it as a button
  */
 public record Problem(
         ProblemCode code, Severity severity, String subject, String message, String remedy, String command) {

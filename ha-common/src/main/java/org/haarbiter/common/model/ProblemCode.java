@@ -1,9 +1,11 @@
 package org.haarbiter.common.model;
 
 /**
- * The stable identifier of a kind of {@link Problem}. Programs, alerts and tests depend on the code, never on the message.
+ * The stable identifier of a kind of {@link Problem}. Programs, alerts and tests depend on the code, never on the
+ * message.
  *
- * <p>Each code has an entry in {@code docs/reference/problem-codes.md}, which defines it and which {@code hactl explain CODE} prints.
+ * <p>Each code has an entry in {@code docs/reference/problem-codes.md}, which defines it and which
+ * {@code hactl explain CODE} prints.
  */
 public enum ProblemCode {
     // Any engine
@@ -225,9 +227,9 @@ public enum ProblemCode {
     TOPOLOGY_UNSUPPORTED;
 
     /**
-     * True if an operator may acknowledge the code. An acknowledgement matches by code and never expires, so the code must name one
-     * standing condition: otherwise it would hide another setting, or the next failure. No code of a single master qualifies, because
-     * followers export those without acknowledgements.
+     * True if an operator may acknowledge the code. An acknowledgement matches by code and never expires, so the code
+     * must name one standing condition: otherwise it would hide another setting, or the next failure. No code of a
+     * single master qualifies, because followers export those without acknowledgements.
      */
     public boolean canBeAcknowledged() {
         return switch (this) {
@@ -249,8 +251,8 @@ public enum ProblemCode {
     }
 
     /**
-     * True if the code means that a process or its replication has stopped working, as opposed to a condition that can stand for months.
-     * A failure comes first among the problems of its severity.
+     * True if the code means that a process or its replication has stopped working, as opposed to a condition that can
+     * stand for months. A failure comes first among the problems of its severity.
      */
     public boolean isFailure() {
         return switch (this) {

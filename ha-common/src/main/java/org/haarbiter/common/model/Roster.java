@@ -11,14 +11,15 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
- * The masters, the revoked keys and the write names of an arbiter cluster that issues its own certificates. The masters derive it from
- * their log and send it to the agents, and every process stores it beside its certificate. Immutable.
+ * The masters, the revoked keys and the write names of an arbiter cluster that issues its own certificates. The masters
+ * derive it from their log and send it to the agents, and every process stores it beside its certificate. Immutable.
  *
  * @param version increases with every change, so that a lagging master cannot undo one; 0 for an empty roster
  * @param masters the voters, by name
  * @param removed the address for agents of each former voter, by the key ID of its intermediate CA
  * @param revokedKeys the IDs of the keys whose certificates are rejected
- * @param writeName the name that database certificates must contain, such as {@code {group}-rw.db.example}; empty for none
+ * @param writeName the name that database certificates must contain, such as {@code {group}-rw.db.example}; empty for
+ *     none
  */
 public record Roster(
         long version,
@@ -72,8 +73,8 @@ public record Roster(
     }
 
     /**
-     * The inverse of {@link #toText}. It ignores lines that begin with {@code +}, which are for the additions of later releases: one of
-     * them may have stored the roster before a rollback.
+     * The inverse of {@link #toText}. It ignores lines that begin with {@code +}, which are for the additions of later
+     * releases: one of them may have stored the roster before a rollback.
      *
      * @throws IllegalArgumentException if a line is invalid
      */

@@ -8,7 +8,9 @@ public enum Severity {
     /** A warning that an operator has accepted with {@code hactl ack-warning}. Only masters assign it. */
     ACKNOWLEDGED,
 
-    /** Affects only applications that use a feature which the arbiter cannot observe. The group still counts as healthy. */
+    /**
+     * Affects only applications that use a feature which the arbiter cannot observe. The group still counts as healthy.
+     */
     INFO,
     /** The group is degraded or at risk. It accepts writes, and a failover is still possible. */
     WARNING,

@@ -23,8 +23,8 @@ public final class ChildProcesses {
     private ChildProcesses() {}
 
     /**
-     * Starts a process without the capabilities that the agent's unit grants. The database's user controls the options and plugins of
-     * the programs that the agent runs, and must not gain those capabilities through them.
+     * Starts a process without the capabilities that the agent's unit grants. The database's user controls the options
+     * and plugins of the programs that the agent runs, and must not gain those capabilities through them.
      *
      * @throws IOException if it cannot be started
      */

@@ -8,9 +8,9 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Parses the command line of {@code ha-agent} and {@code ha-master}: {@code [COMMAND] --config FILE [FLAG] [OPERAND]}, in
- * any order, or a request for help or the version. It does not use picocli, whose reflection would add to every start of
- * the agent and of its stop hook, which has one second to fence a server. Immutable.
+ * Parses the command line of {@code ha-agent} and {@code ha-master}: {@code [COMMAND] --config FILE [FLAG] [OPERAND]},
+ * in any order, or a request for help or the version. It does not use picocli, whose reflection would add to every
+ * start of the agent and of its stop hook, which has one second to fence a server. Immutable.
  */
 public final class DaemonCommandLine {
     /** The exit code for an invalid command line or invalid settings, as in {@code hactl}. */

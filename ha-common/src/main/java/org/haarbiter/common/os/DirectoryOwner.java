@@ -40,12 +40,13 @@ public final class DirectoryOwner {
     private DirectoryOwner() {}
 
     /**
-     * If this process runs as root, all its threads irreversibly become the first other user who owns a part of the path. That user can
-     * redirect the rest of it. The process stays root if root owns all parts that exist. In a sticky directory such
-     * as /tmp it then creates the first missing part, before another user can take its name.
+     * If this process runs as root, all its threads irreversibly become the first other user who owns a part of the
+     * path. That user can redirect the rest of it. The process stays root if root owns all parts that exist. In a
+     * sticky directory such as /tmp it then creates the first missing part, before another user can take its name.
      *
      * @return the ID of that user; empty if the process keeps its user
-     * @throws IOException if the path cannot be examined, others can write a directory of root's in it, or the user cannot be changed
+     * @throws IOException if the path cannot be examined, others can write a directory of root's in it, or the user
+     *     cannot be changed
      */
     public static OptionalInt become(Path directory) throws IOException {
         Owner owner = LibC.geteuid() == 0 ? firstOtherOwner(directory) : null;

@@ -17,8 +17,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * How far a path is controlled only by root and this process's user. The walk goes from the root directory down, so no other user can
- * invalidate a part that has passed, and the result stays true while the caller uses it. Immutable.
+ * How far a path is controlled only by root and this process's user. The walk goes from the root directory down, so no
+ * other user can invalidate a part that has passed, and the result stays true while the caller uses it. Immutable.
  *
  * @param trusted the beginning of the path that has passed, with its links resolved
  * @param rest the names that follow it; empty if the whole path has passed

@@ -3,15 +3,19 @@ package org.haarbiter.common.protocol;
 /**
  * The version of the Raft log, the snapshots, the backups and the protocols between masters and agents.
  *
- * <p>A build supports its own version and the previous one. An arbiter cluster has one <i>active</i> version, which is in its log and never
- * decreases. The invariant is that every master supports the active version, and writes and sends nothing newer, apart from optional
- * protobuf fields. So the builds of two adjacent versions can run side by side, and replace each other until the newer one is activated.
+ * <p>A build supports its own version and the previous one. An arbiter cluster has one <i>active</i> version, which is
+ * in its log and never decreases. The invariant is that every master supports the active version, and writes and sends
+ * nothing newer, apart from optional protobuf fields. So the builds of two adjacent versions can run side by side, and
+ * replace each other until the newer one is activated.
  *
- * <p>The places that carry the number must stay readable in every version: the first line of the data directory's identity file, the
- * field {@code formatVersion} of a state and a backup, the handshakes of the Raft and backup ports, and a link's ping and pong.
+ * <p>The places that carry the number must stay readable in every version: the first line of the data directory's
+ * identity file, the field {@code formatVersion} of a state and a backup, the handshakes of the Raft and backup ports,
+ * and a link's ping and pong.
  */
 public final class FormatVersion {
-    /** The newest version that this build supports. docs/contributing/development.md says when and how to increase it. */
+    /**
+     * The newest version that this build supports. docs/contributing/development.md says when and how to increase it.
+     */
     public static final int CURRENT = 1;
 
     /** The oldest version that this build supports. */

@@ -397,7 +397,10 @@ public final class MessageEncoder {
         return NamedTextMessage.newBuilder().setName(name).setText(text).build();
     }
 
-    /** Passes each problem to the consumer as a message. If there are too many problems, the least severe ones are left out. */
+    /**
+     * Passes each problem to the consumer as a message. If there are too many problems, the least severe ones are left
+     * out.
+     */
     public static void addProblems(List<Problem> problems, Consumer<ProblemMessage> consumer) {
         List<Problem> sent = problems.size() <= WireLimits.MAX_LIST_SIZE
                 ? problems

@@ -7,8 +7,8 @@ import java.util.Map;
 import java.util.OptionalLong;
 
 /**
- * Keeps repeated failures from flooding the log. In each interval it allows one line per key and {@value #MAX_LINES_PER_INTERVAL} lines
- * in total. Its memory use is bounded. Thread-safe.
+ * Keeps repeated failures from flooding the log. In each interval it allows one line per key and
+ * {@value #MAX_LINES_PER_INTERVAL} lines in total. Its memory use is bounded. Thread-safe.
  *
  * @param <K> the key that identifies repetitions of a line; it must implement {@code equals} and {@code hashCode}
  */
@@ -41,7 +41,8 @@ public final class LogThrottle<K> {
      * Decides whether a line is logged.
      *
      * @param nowNanos monotonic time
-     * @return empty if the line must be suppressed; otherwise the number of lines with this key that were suppressed since the last one
+     * @return empty if the line must be suppressed; otherwise the number of lines with this key that were suppressed
+     *     since the last one
      */
     public synchronized OptionalLong tryAcquire(K key, long nowNanos) {
         LoggedLine last = lastLines.get(key);

@@ -6,8 +6,8 @@ import java.util.Map;
 import java.util.function.Supplier;
 
 /**
- * A bounded map that evicts the least recently used entry. Thread-safe. {@link RateLimiter} gives the measured reason for not using
- * Caffeine.
+ * A bounded map that evicts the least recently used entry. Thread-safe. {@link RateLimiter} gives the measured reason
+ * for not using Caffeine.
  */
 public final class LruMap<K, V> {
     private final int maxSize;

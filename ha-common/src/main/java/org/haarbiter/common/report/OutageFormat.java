@@ -9,7 +9,10 @@ import org.jspecify.annotations.Nullable;
 public final class OutageFormat {
     private OutageFormat() {}
 
-    /** The table cells for the total, detection and failover. A dash stands for a value that is unknown or does not apply. */
+    /**
+     * The table cells for the total, detection and failover. A dash stands for a value that is unknown or does not
+     * apply.
+     */
     public static List<String> cells(@Nullable OutageView outage) {
         return outage == null
                 ? List.of("-", "-", "-")
@@ -19,7 +22,9 @@ public final class OutageFormat {
                         duration(outage.failoverMillis(), false));
     }
 
-    /** A phrase such as {@code 2.1 s without writes (detection 2.0 s, failover 105 ms)}, for an outage that has ended. */
+    /**
+     * A phrase such as {@code 2.1 s without writes (detection 2.0 s, failover 105 ms)}, for an outage that has ended.
+     */
     public static String summary(OutageView outage) {
         List<String> cells = cells(outage);
         return cells.get(0) + " without writes ("

@@ -3,8 +3,8 @@ package org.haarbiter.common.report;
 import java.util.List;
 
 /**
- * Renders a report as a self-contained page for browsers and mail clients. Mail clients drop scripts and SVG, block images
- * and may ignore style sheets, so charts are tables with coloured cells, and the layout uses attributes.
+ * Renders a report as a self-contained page for browsers and mail clients. Mail clients drop scripts and SVG, block
+ * images and may ignore style sheets, so charts are tables with coloured cells, and the layout uses attributes.
  */
 public final class ReportHtml {
     private static final String BAR_COLOR = "#2f6fb3";

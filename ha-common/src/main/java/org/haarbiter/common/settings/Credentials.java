@@ -11,7 +11,9 @@ import org.snakeyaml.engine.v2.exceptions.MarkedYamlEngineException;
  * @param password not empty
  */
 public record Credentials(String user, String password) {
-    /** Matches an unquoted value that YAML cuts off at a word beginning with #. A real comment has a blank after the #. */
+    /**
+     * Matches an unquoted value that YAML cuts off at a word beginning with #. A real comment has a blank after the #.
+     */
     private static final Pattern TRUNCATED_BY_COMMENT =
             Pattern.compile("^\\s*(?:user|password):\\s+(?:[^'\"#\\s].*\\s)?#\\S");
 

@@ -57,8 +57,8 @@ public final class OwnerOnlyFile {
     }
 
     /**
-     * As {@link #read}, for a file in a service user's directory that root reads too. That user must not be able to make root use another
-     * of the host's keys.
+     * As {@link #read}, for a file in a service user's directory that root reads too. That user must not be able to
+     * make root use another of the host's keys.
      *
      * @throws SettingsException also if the path has a link that another user may have placed
      */

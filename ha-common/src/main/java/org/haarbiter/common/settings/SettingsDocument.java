@@ -26,11 +26,12 @@ import org.snakeyaml.engine.v2.nodes.SequenceNode;
 import org.snakeyaml.engine.v2.nodes.Tag;
 
 /**
- * Settings as a flat map that knows no key, so that a new setting changes no stored format. Equal settings give equal maps, however they
- * were written. Methods throw {@link SettingsException} for malformed input. Immutable.
+ * Settings as a flat map that knows no key, so that a new setting changes no stored format. Equal settings give equal
+ * maps, however they were written. Methods throw {@link SettingsException} for malformed input. Immutable.
  *
- * @param values the values by key. A key is a path such as {@code dns.zone}, in which a name that contains {@code .} or {@code =} has double
- *     quotes. A value is a string, or a list in YAML's flow style; a string that would be read as YAML has double quotes
+ * @param values the values by key. A key is a path such as {@code dns.zone}, in which a name that contains {@code .} or
+ *     {@code =} has double quotes. A value is a string, or a list in YAML's flow style; a string that would be read as
+ *     YAML has double quotes
  */
 public record SettingsDocument(SortedMap<String, String> values) {
     /** No settings. */
@@ -54,7 +55,10 @@ public record SettingsDocument(SortedMap<String, String> values) {
         return new SettingsDocument(values);
     }
 
-    /** These settings with one key or section replaced. An empty value removes it; a section's value is a mapping in flow style. */
+    /**
+     * These settings with one key or section replaced. An empty value removes it; a section's value is a mapping in
+     * flow style.
+     */
     public SettingsDocument with(String key, String value) {
         TreeMap<String, String> changed = new TreeMap<>(values);
         if (value.isEmpty() && changed.remove(key) != null) {

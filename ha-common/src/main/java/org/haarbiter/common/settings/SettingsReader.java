@@ -155,7 +155,8 @@ public final class SettingsReader {
     }
 
     /**
-     * Like {@link #read}, for a file whose valid parts are useful without the others. The result has placeholders for invalid values.
+     * Like {@link #read}, for a file whose valid parts are useful without the others. The result has placeholders for
+     * invalid values.
      *
      * @param onError receives each error's full key and its message, in file order
      * @throws SettingsException only if the builder rejects a placeholder

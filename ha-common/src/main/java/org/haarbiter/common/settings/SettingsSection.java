@@ -198,7 +198,10 @@ public final class SettingsSection {
         return reader.resolve(string(key, defaultValue, PATH, "a file path"));
     }
 
-    /** From now on, {@link #path(String)} of this section and its subsections is resolved against this directory, and must be inside it. */
+    /**
+     * From now on, {@link #path(String)} of this section and its subsections is resolved against this directory, and
+     * must be inside it.
+     */
     public void confineFilesTo(Path directory) {
         reader.confine(prefix, directory.normalize());
     }

@@ -13,8 +13,8 @@ package org.haarbiter.common.settings;
  * @param probeTimeoutMillis a server that has not responded for this long is considered hung
  * @param electionTimeoutMillis the masters start an election after this long without a leader
  * @param minLeaseMillis the lease of a primary that a failover must wait for, unless its agent needs the full lease
- * @param suspicionTimeoutMillis a primary is suspected after this long if its host responds to nothing; 0 leaves that to the
- *     heartbeat timeout
+ * @param suspicionTimeoutMillis a primary is suspected after this long if its host responds to nothing; 0 leaves that
+ *     to the heartbeat timeout
  */
 public record Timing(
         int heartbeatIntervalMillis,
@@ -84,8 +84,8 @@ public record Timing(
     }
 
     /**
-     * An upper bound for the regular time between two probes of a writable SQL primary, in ms. It is probed at least twice per suspicion
-     * timeout, and without one at every second heartbeat.
+     * An upper bound for the regular time between two probes of a writable SQL primary, in ms. It is probed at least
+     * twice per suspicion timeout, and without one at every second heartbeat.
      */
     public int primaryProbeIntervalMillis() {
         return suspicionTimeoutMillis == 0
@@ -93,7 +93,10 @@ public record Timing(
                 : Math.min(heartbeatIntervalMillis, suspicionTimeoutMillis / 2);
     }
 
-    /** A copy with this fence budget, capped at the maximum that the lease allows. Its primary always gets the full lease. */
+    /**
+     * A copy with this fence budget, capped at the maximum that the lease allows. Its primary always gets the full
+     * lease.
+     */
     public Timing withFenceBudgetMillis(int desired) {
         int max = Math.min((leaseMillis - 1) / 2, leaseMillis - 3 * heartbeatIntervalMillis);
         return new Timing(

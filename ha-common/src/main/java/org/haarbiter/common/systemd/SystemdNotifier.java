@@ -115,8 +115,8 @@ public final class SystemdNotifier implements AutoCloseable {
     }
 
     /**
-     * Lengthens the watchdog timeout to this many ms, unless it is longer already or disabled; 0 restores it. Counts as progress of the
-     * monitored thread.
+     * Lengthens the watchdog timeout to this many ms, unless it is longer already or disabled; 0 restores it. Counts as
+     * progress of the monitored thread.
      */
     public synchronized void extendWatchdog(long millis, long nowNanos) {
         if (watchdogNanos > 0) {

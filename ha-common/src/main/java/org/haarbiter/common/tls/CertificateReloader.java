@@ -50,7 +50,10 @@ public final class CertificateReloader implements AutoCloseable {
         var unused = scheduler.scheduleWithFixedDelay(this::poll, 0, pollMillis, TimeUnit.MILLISECONDS);
     }
 
-    /** The problems that an operator should fix: unusable files, an {@link #expiry}, or admitting more peers than necessary. */
+    /**
+     * The problems that an operator should fix: unusable files, an {@link #expiry}, or admitting more peers than
+     * necessary.
+     */
     public List<Problem> problems() {
         List<Problem> problems = new ArrayList<>();
         String problem = tls.problem();
@@ -71,8 +74,9 @@ public final class CertificateReloader implements AutoCloseable {
     }
 
     /**
-     * A warning from 30 days before a certificate in use expires, a critical problem from 14 days before; otherwise null. A short-lived
-     * certificate must also be in the last quarter or eighth of its lifetime, because cert-manager and step-ca renew in the last third.
+     * A warning from 30 days before a certificate in use expires, a critical problem from 14 days before; otherwise
+     * null. A short-lived certificate must also be in the last quarter or eighth of its lifetime, because cert-manager
+     * and step-ca renew in the last third.
      */
     public @Nullable Problem expiry() {
         Instant now = clock.instant();

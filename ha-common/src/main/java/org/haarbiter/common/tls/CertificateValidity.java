@@ -18,8 +18,8 @@ public record CertificateValidity(Instant start, Instant end) {
     }
 
     /**
-     * Whether at most this time is left, and at most this fraction of the lifetime. The fraction keeps a short-lived certificate from being
-     * reported before its renewal is overdue.
+     * Whether at most this time is left, and at most this fraction of the lifetime. The fraction keeps a short-lived
+     * certificate from being reported before its renewal is overdue.
      */
     public boolean endsWithin(Instant now, Duration period, int lifetimeDivisor) {
         return !now.isBefore(end.minus(period))

@@ -29,7 +29,9 @@ public final class Pem {
         return TlsContext.parseCertificates(Path.of("certificate chain"), ByteString.copyFromUtf8(text));
     }
 
-    /** Reads an unencrypted PKCS #8 key from a file that only its owner can read, and through no link of another user. */
+    /**
+     * Reads an unencrypted PKCS #8 key from a file that only its owner can read, and through no link of another user.
+     */
     public static PrivateKey readKey(Path file) {
         return TlsContext.key(file, OwnerOnlyFile.readWithoutForeignLinks(file));
     }

@@ -4,7 +4,10 @@ import java.util.List;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.SettingsSection;
 
-/** The setting {@code allow-plaintext}, without which a process that has no section {@code tls} uses only loopback addresses. */
+/**
+ * The setting {@code allow-plaintext}, without which a process that has no section {@code tls} uses only loopback
+ * addresses.
+ */
 public final class PlaintextSetting {
     private static final String KEY = "allow-plaintext";
 

@@ -70,7 +70,10 @@ public final class TlsConnectivityCheck {
         }
     }
 
-    /** Returns null if the pong has a compatible format version; otherwise the problem, which is {@code problemIfClosed} if the master sent nothing. */
+    /**
+     * Returns null if the pong has a compatible format version; otherwise the problem, which is {@code problemIfClosed}
+     * if the master sent nothing.
+     */
     private static @Nullable Problem ping(Socket socket, HostPort master, Problem problemIfClosed) throws IOException {
         MessageEncoder.ping().writeDelimitedTo(socket.getOutputStream());
         socket.getOutputStream().flush();

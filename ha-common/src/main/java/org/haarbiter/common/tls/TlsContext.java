@@ -182,8 +182,8 @@ public final class TlsContext {
     }
 
     /**
-     * Runs one handshake in memory. A JVM's first handshake loads hundreds of classes, which on a busy host can block an
-     * event loop for longer than its watchdog allows. Blocks the caller instead.
+     * Runs one handshake in memory. A JVM's first handshake loads hundreds of classes, which on a busy host can block
+     * an event loop for longer than its watchdog allows. Blocks the caller instead.
      */
     public void warmUp() {
         SSLEngine sender = loaded.client().newEngine(ByteBufAllocator.DEFAULT);
@@ -490,8 +490,8 @@ public final class TlsContext {
     }
 
     /**
-     * The context of {@link #server} as a JDK context. Request it for each connection, since reloading the files replaces it. The caller
-     * must set the protocols and client authentication.
+     * The context of {@link #server} as a JDK context. Request it for each connection, since reloading the files
+     * replaces it. The caller must set the protocols and client authentication.
      */
     public SSLContext serverContext() {
         return ((JdkSslContext) server()).context();
@@ -582,8 +582,8 @@ public final class TlsContext {
     }
 
     /**
-     * Checks that the certificate and the key belong together. A mismatch would otherwise show only as a handshake that fails at the
-     * other end.
+     * Checks that the certificate and the key belong together. A mismatch would otherwise show only as a handshake that
+     * fails at the other end.
      */
     private static void checkKeyPair(TlsSettings settings, X509Certificate certificate, PrivateKey key) {
         String algorithm = signatureAlgorithm(key);

@@ -14,8 +14,8 @@ import org.haarbiter.common.os.DaemonThreads;
 import org.slf4j.LoggerFactory;
 
 /**
- * The last known addresses of members' host names, for callers that must not wait for a resolver. A failed lookup keeps them. Lookups run
- * in the background, at most one per name. Shared by the whole process, and thread-safe.
+ * The last known addresses of members' host names, for callers that must not wait for a resolver. A failed lookup keeps
+ * them. Lookups run in the background, at most one per name. Shared by the whole process, and thread-safe.
  */
 public final class AddressCache {
     private static final Map<String, List<InetAddress>> ADDRESSES = new ConcurrentHashMap<>();

@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
 /** Helpers that both ends of the link share. */
 final class Frames {
     /**
-     * The limits of the write buffer. They are small, so that a slow reader is noticed soon. It then gets the newest message next, not
-     * hundreds of old ones.
+     * The limits of the write buffer. They are small, so that a slow reader is noticed soon. It then gets the newest
+     * message next, not hundreds of old ones.
      */
     static final WriteBufferWaterMark WATER_MARK = new WriteBufferWaterMark(8 << 10, 32 << 10);
     /** The size of the kernel's send buffer, in bytes. It is small too, so that a slow reader is noticed soon. */

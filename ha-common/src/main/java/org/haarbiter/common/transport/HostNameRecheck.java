@@ -13,8 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks every 2 s that a link's host name still resolves to the address that the link is connected to. A failed lookup changes nothing.
- * An answer that lists only some of the host's addresses cannot be told from a move. Confined to the link's thread.
+ * Checks every 2 s that a link's host name still resolves to the address that the link is connected to. A failed lookup
+ * changes nothing. An answer that lists only some of the host's addresses cannot be told from a move. Confined to the
+ * link's thread.
  */
 public final class HostNameRecheck {
     private static final Logger LOG = LoggerFactory.getLogger(HostNameRecheck.class);

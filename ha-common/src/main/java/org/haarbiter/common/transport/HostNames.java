@@ -15,7 +15,10 @@ public final class HostNames {
 
     private HostNames() {}
 
-    /** Makes the JVM cache answers and failures for 1 s, instead of 30 s and 10 s. Effective only before the first lookup. */
+    /**
+     * Makes the JVM cache answers and failures for 1 s, instead of 30 s and 10 s. Effective only before the first
+     * lookup.
+     */
     public static void limitCaching() {
         Security.setProperty("networkaddress.cache.ttl", "1");
         Security.setProperty("networkaddress.cache.negative.ttl", "1");

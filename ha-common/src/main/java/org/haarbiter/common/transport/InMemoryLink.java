@@ -10,8 +10,8 @@ import org.haarbiter.common.protocol.WireException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Encodes and decodes one agent's messages as a link does, but without a connection. The warm-ups use it, because an idle
- * link carries only deltas, whereas a switch sends full messages. Not thread-safe.
+ * Encodes and decodes one agent's messages as a link does, but without a connection. The warm-ups use it, because an
+ * idle link carries only deltas, whereas a switch sends full messages. Not thread-safe.
  */
 public final class InMemoryLink {
     private final MessageDecoder decoder = new MessageDecoder();
@@ -28,7 +28,10 @@ public final class InMemoryLink {
         return new InMemoryLink(true);
     }
 
-    /** A link that runs the code of an agent's end. It only encodes heartbeats, because compiled code costs an agent memory. */
+    /**
+     * A link that runs the code of an agent's end. It only encodes heartbeats, because compiled code costs an agent
+     * memory.
+     */
     public static InMemoryLink ofAgent() {
         return new InMemoryLink(false);
     }

@@ -364,7 +364,10 @@ public final class LinkClient implements AutoCloseable {
         });
     }
 
-    /** Ends an attempt and schedules the next. A version mismatch is logged even after another failure, as when a master is upgraded. */
+    /**
+     * Ends an attempt and schedules the next. A version mismatch is logged even after another failure, as when a master
+     * is upgraded.
+     */
     private void onFailure(String reason, boolean versionMismatch) {
         channel = null;
         readyChannel = null;

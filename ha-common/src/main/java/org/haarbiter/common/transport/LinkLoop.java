@@ -14,7 +14,10 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** The one thread that all of an agent's {@link LinkClient}s and its other tasks share. Close them first, then this loop. */
+/**
+ * The one thread that all of an agent's {@link LinkClient}s and its other tasks share. Close them first, then this
+ * loop.
+ */
 public final class LinkLoop implements AutoCloseable {
     private static final int RESOLVER_THREADS = 8;
 
@@ -56,7 +59,9 @@ public final class LinkLoop implements AutoCloseable {
         resolvers.allowCoreThreadTimeOut(true);
     }
 
-    /** Another loop on this one's thread, for a benchmark with hundreds of agents. Closing it leaves the thread running. */
+    /**
+     * Another loop on this one's thread, for a benchmark with hundreds of agents. Closing it leaves the thread running.
+     */
     public LinkLoop share() {
         return new LinkLoop(localAddress, group, false);
     }
@@ -81,7 +86,9 @@ public final class LinkLoop implements AutoCloseable {
         return resolvers;
     }
 
-    /** The buffer allocator, which has no pool: a few frames a second don't justify one, and an agent has little memory. */
+    /**
+     * The buffer allocator, which has no pool: a few frames a second don't justify one, and an agent has little memory.
+     */
     ByteBufAllocator allocator() {
         return Allocator.UNPOOLED;
     }

@@ -28,8 +28,8 @@ public record LinkSettings(
         int frameBurst,
         int maxFrameBytes) {
     /**
-     * The frames allowed in one heartbeat interval. Agents of up to 16 nodes of a cluster may share one certificate, and each reports
-     * changes of its server at once.
+     * The frames allowed in one heartbeat interval. Agents of up to 16 nodes of a cluster may share one certificate,
+     * and each reports changes of its server at once.
      */
     private static final int FRAMES_PER_HEARTBEAT = 40;
 

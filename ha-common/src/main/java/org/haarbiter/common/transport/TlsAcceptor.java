@@ -37,8 +37,8 @@ import org.jspecify.annotations.Nullable;
  * Accepts connections on a TLS port that is open to untrusted clients. A handshake is free to request but costs this
  * process a millisecond or more, so handshakes run on a dedicated thread and unauthenticated connections are limited.
  * An address becomes known once a client from it has authenticated. Known addresses have separate limits, which clients
- * elsewhere cannot exhaust. At a limit, the address with the most unauthenticated connections gives one up for a newcomer.
- * Memory use is bounded. Thread-safe.
+ * elsewhere cannot exhaust. At a limit, the address with the most unauthenticated connections gives one up for a
+ * newcomer. Memory use is bounded. Thread-safe.
  */
 public final class TlsAcceptor implements AutoCloseable {
     /** The handshake burst allowed for an unknown address; the next constant is its sustained rate. */
@@ -300,8 +300,8 @@ public final class TlsAcceptor implements AutoCloseable {
     }
 
     /**
-     * The newest connection of the address that has the most, if it would still have as many as the newcomer's. So no address loses its
-     * oldest connection, and clients that all connect at once cannot keep displacing each other.
+     * The newest connection of the address that has the most, if it would still have as many as the newcomer's. So no
+     * address loses its oldest connection, and clients that all connect at once cannot keep displacing each other.
      */
     private synchronized @Nullable Channel displacedBy(String address, boolean known) {
         Channel displaced = null;

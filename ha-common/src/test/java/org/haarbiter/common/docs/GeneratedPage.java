@@ -44,7 +44,9 @@ public final class GeneratedPage {
         assertThat(text()).isEqualTo(expected);
     }
 
-    /** Fails if the first table under the heading (given as a full line) differs. The rest of the page is handwritten. */
+    /**
+     * Fails if the first table under the heading (given as a full line) differs. The rest of the page is handwritten.
+     */
     public void checkTable(String heading, String expected) throws IOException {
         String text = text();
         check(text.substring(0, tableStart(text, heading)) + expected + text.substring(tableEnd(text, heading)));

@@ -39,7 +39,10 @@ public final class ReleasedFormats {
         return IntStream.rangeClosed(FormatVersion.OLDEST, FormatVersion.CURRENT);
     }
 
-    /** Reads one version's generated file. With {@code -Dformats.rewrite=true}, that of this build's version is first produced. */
+    /**
+     * Reads one version's generated file. With {@code -Dformats.rewrite=true}, that of this build's version is first
+     * produced.
+     */
     public static byte[] read(int version, String name, Content content) throws Exception {
         Path file = ROOT.resolve(Integer.toString(version)).resolve(name);
         if (version == FormatVersion.CURRENT && Boolean.getBoolean("formats.rewrite")) {
@@ -77,7 +80,10 @@ public final class ReleasedFormats {
         }
     }
 
-    /** As {@link #all}, for a generated file. With {@code -Dformats.rewrite=true}, that of this build's version first gets this text. */
+    /**
+     * As {@link #all}, for a generated file. With {@code -Dformats.rewrite=true}, that of this build's version first
+     * gets this text.
+     */
     public static List<Path> generated(String name, String text) throws IOException {
         if (Boolean.getBoolean("formats.rewrite")) {
             Files.createDirectories(current(name).resolveSibling(""));

@@ -17,8 +17,8 @@ import org.haarbiter.common.settings.SettingsKeyScanner;
 import org.haarbiter.common.settings.SettingsSection;
 
 /**
- * Checks that a settings file which a release accepts is still accepted: each key remains, for each engine or provider that had it, with
- * all its values and its whole range, and nothing else has become required. Defaults may change.
+ * Checks that a settings file which a release accepts is still accepted: each key remains, for each engine or provider
+ * that had it, with all its values and its whole range, and nothing else has become required. Defaults may change.
  */
 public final class ReleasedSettings {
     private static final String SEPARATOR = " | ";
@@ -123,7 +123,9 @@ public final class ReleasedSettings {
         return found;
     }
 
-    /** A section is optional if it is listed as a key, or is an entry of a list or of a mapping with user-defined names. */
+    /**
+     * A section is optional if it is listed as a key, or is an entry of a list or of a mapping with user-defined names.
+     */
     private static boolean isInNewOptionalSection(
             String path, Map<String, KeyRule> released, Map<String, KeyRule> current) {
         return Pattern.compile("\\.|$")

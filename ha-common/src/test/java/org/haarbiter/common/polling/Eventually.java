@@ -10,8 +10,8 @@ public final class Eventually {
     private Eventually() {}
 
     /**
-     * Starts a wait that polls immediately and then every 2 ms. Conditions run on the calling thread, so they may use objects that are
-     * not thread-safe.
+     * Starts a wait that polls immediately and then every 2 ms. Conditions run on the calling thread, so they may use
+     * objects that are not thread-safe.
      *
      * @param description the expected state, for the failure message
      * @param timeout must be positive

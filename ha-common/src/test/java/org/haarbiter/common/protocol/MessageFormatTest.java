@@ -42,7 +42,10 @@ class MessageFormatTest {
     private static final int HEARTBEATS = 12;
     private static final int RESPONSES = 40;
 
-    /** The enums whose constants are sent by name. A receiver rejects an unknown one, whereas it displays an unknown problem code. */
+    /**
+     * The enums whose constants are sent by name. A receiver rejects an unknown one, whereas it displays an unknown
+     * problem code.
+     */
     private static final List<Class<? extends Enum<?>>> NAMED_CONSTANTS = List.of(
             DataContents.class,
             DataValidity.class,

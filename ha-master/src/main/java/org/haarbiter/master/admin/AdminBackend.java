@@ -91,13 +91,18 @@ public interface AdminBackend {
     CompletableFuture<ReportView> report(
             @Nullable String group, @Nullable String site, long sinceMillis, boolean local);
 
-    /** The join tokens and issued certificates; fails with {@link AdminException.Kind#NOT_FOUND} without a built-in CA. */
+    /**
+     * The join tokens and issued certificates; fails with {@link AdminException.Kind#NOT_FOUND} without a built-in CA.
+     */
     CompletableFuture<EnrollmentsView> enrollments(boolean local);
 
     /** The masters and agents that this master knows, even if it is not the leader. */
     CompletableFuture<List<ScrapeTarget>> scrapeTargets();
 
-    /** Completes once this master has applied everything that was committed before the call. Fails if it reaches no leader. */
+    /**
+     * Completes once this master has applied everything that was committed before the call. Fails if it reaches no
+     * leader.
+     */
     CompletableFuture<Void> catchUp();
 
     /** The shared settings and the users. */
@@ -177,7 +182,8 @@ public interface AdminBackend {
     /**
      * The adoption or release to describe.
      *
-     * @param plan {@code adopt} or {@code release} for the plan of that command; null for the progress of the latest one
+     * @param plan {@code adopt} or {@code release} for the plan of that command; null for the progress of the latest
+     *     one
      */
     record TransitionQuery(
             String group, @Nullable String plan, boolean noSwitchover, boolean ignoreUnmanagedReplicas) {}

@@ -221,7 +221,9 @@ final class AdminHandlers {
         return json(200, callerView(call.authenticatedCaller(), byCookie));
     }
 
-    /** Returns the given token as a cookie, or removes the cookie if the token is empty. The server keeps no session. */
+    /**
+     * Returns the given token as a cookie, or removes the cookie if the token is empty. The server keeps no session.
+     */
     Reply session(Call call) throws AdminException, IOException {
         JsonNode token;
         try {
@@ -278,8 +280,8 @@ final class AdminHandlers {
     }
 
     /**
-     * An undo needs the role that its change needed. An unknown ID fails here, because it could otherwise name an admin's
-     * change by the time the command runs.
+     * An undo needs the role that its change needed. An unknown ID fails here, because it could otherwise name an
+     * admin's change by the time the command runs.
      */
     private void authorizeUndo(Call call, AdminCommand command) throws AdminException, InterruptedException {
         if (!(command instanceof AdminCommand.Undo undo)) {

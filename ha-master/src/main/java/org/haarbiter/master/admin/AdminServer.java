@@ -287,8 +287,8 @@ public final class AdminServer implements AutoCloseable {
     }
 
     /**
-     * The Authorization header, or else the session cookie's token. A cookie is the only place where a page can hide a token from
-     * scripts.
+     * The Authorization header, or else the session cookie's token. A cookie is the only place where a page can hide a
+     * token from scripts.
      */
     static @Nullable String authorization(Request request) {
         String header = request.headers().get(HttpHeaderNames.AUTHORIZATION);

@@ -209,7 +209,8 @@ public final class Authorizer {
     /**
      * Checks that the caller has the needed role.
      *
-     * @throws AdminException if the role is too low; the message names the caller, the caller's role and the needed role
+     * @throws AdminException if the role is too low; the message names the caller, the caller's role and the needed
+     *     role
      */
     static void requireRole(Caller caller, AccessRole required, String operation) throws AdminException {
         if (!caller.role().covers(required)) {

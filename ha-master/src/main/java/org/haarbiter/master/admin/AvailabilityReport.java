@@ -338,7 +338,9 @@ final class AvailabilityReport {
         }
     }
 
-    /** Adds the part of an outage that is within the period to the totals. Returns true if the report lists the outage. */
+    /**
+     * Adds the part of an outage that is within the period to the totals. Returns true if the report lists the outage.
+     */
     private boolean count(Group group, String primary, WriteOutage outage, long endMillis) {
         long afterPeriodMillis = Math.max(0, endMillis - toMillis);
         long millis = Math.min(outage.totalMillis(endMillis), endMillis - fromMillis) - afterPeriodMillis;

@@ -38,7 +38,8 @@ public final class ChangeViewBuilder {
     /**
      * Queries the history.
      *
-     * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND} if the query names an unknown change or group
+     * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND} if the query names an unknown change or
+     *     group
      */
     public static ChangesView build(ClusterState state, AdminBackend.ChangeQuery query) throws AdminException {
         ChangeHistory history = state.changes();

@@ -26,7 +26,10 @@ public record ConsoleSettings(
     private static final Pattern ADDRESS =
             Pattern.compile("https?://(?:[A-Za-z0-9]++(?:[.-]++[A-Za-z0-9]++)*+|\\[[0-9A-Fa-f:]+\\])(?::\\d{1,5})?");
 
-    /** No other scheme: {@code javascript:} would run in the page. The repetition is possessive, or each character would take stack space. */
+    /**
+     * No other scheme: {@code javascript:} would run in the page. The repetition is possessive, or each character would
+     * take stack space.
+     */
     private static final Pattern LINK = Pattern.compile("https?://(?:[^\\s{}]|\\{(?:group|member|site)\\}){1,1000}+");
 
     public ConsoleSettings {

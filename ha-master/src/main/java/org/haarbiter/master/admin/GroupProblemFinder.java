@@ -53,7 +53,10 @@ final class GroupProblemFinder {
 
     private static final int MAX_NAMED_REPLICAS = 8;
 
-    /** Advice on security and on the hosts' setup. Writes and failover work without it, so it does not degrade the group. */
+    /**
+     * Advice on security and on the hosts' setup. Writes and failover work without it, so it does not degrade the
+     * group.
+     */
     private static final List<ProblemCode> ADVICE = List.of(
             ProblemCode.SECURE_FILE_PRIV_UNSET,
             ProblemCode.SOURCE_NOT_VERIFIED,
@@ -374,7 +377,10 @@ final class GroupProblemFinder {
         }
     }
 
-    /** Reports a failover that would succeed but leave the new primary without a sync replica, unless the operator has chosen a policy. */
+    /**
+     * Reports a failover that would succeed but leave the new primary without a sync replica, unless the operator has
+     * chosen a policy.
+     */
     private void findBlockedWritesAfterFailover(Group adoptedGroup) {
         List<Member> replicas = observed.suitableReplicas();
         if (!adoptedGroup.isLosslessByAcks()

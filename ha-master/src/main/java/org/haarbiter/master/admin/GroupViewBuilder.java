@@ -117,7 +117,8 @@ final class GroupViewBuilder {
     }
 
     /**
-     * Updates the cached summary of a healthy, unchanged group with its current lag, failover estimate and last successful switch.
+     * Updates the cached summary of a healthy, unchanged group with its current lag, failover estimate and last
+     * successful switch.
      *
      * @return null if the summary must be rebuilt because the group may no longer be healthy
      */

@@ -126,8 +126,8 @@ final class MemberProblemFinder {
     }
 
     /**
-     * Adapts a problem to a group that does not depend on its agents. The usual remedies would harm it: a primary that is configured to
-     * start fenced would stay read-only.
+     * Adapts a problem to a group that does not depend on its agents. The usual remedies would harm it: a primary that
+     * is configured to start fenced would stay read-only.
      */
     private Problem forObservedGroup(Problem problem, @Nullable ReceivedReport lastReport) {
         if (problem.code() == ProblemCode.AGENT_UNREACHABLE) {
@@ -475,7 +475,10 @@ final class MemberProblemFinder {
         }
     }
 
-    /** True if the candidate's backlog has been large for some time, and no other candidate would make the failover fast. */
+    /**
+     * True if the candidate's backlog has been large for some time, and no other candidate would make the failover
+     * fast.
+     */
     private boolean delaysFailover(ReceivedReport replica) {
         Readiness readiness = observed.readiness();
         return replica.backlog().slowSinceNanos() <= snapshot.nowNanos() - LASTING_BACKLOG_NANOS

@@ -138,8 +138,9 @@ final class MemberViewBuilder {
     }
 
     /**
-     * The replication source; empty for none. Before an adoption it may be a member's host name, which is replaced by that member's
-     * address. Agents resolve names only for an adoption plan, but a member is by default named after its host.
+     * The replication source; empty for none. Before an adoption it may be a member's host name, which is replaced by
+     * that member's address. Agents resolve names only for an adoption plan, but a member is by default named after its
+     * host.
      */
     private String source(MemberReport report) {
         HostPort source = report.source();

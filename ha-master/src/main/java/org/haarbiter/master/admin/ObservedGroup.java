@@ -25,7 +25,10 @@ import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;
 
-/** One group at one instant, with the queries that its views, problems and guarantees share. Use it on the master's loop thread only. */
+/**
+ * One group at one instant, with the queries that its views, problems and guarantees share. Use it on the master's loop
+ * thread only.
+ */
 final class ObservedGroup {
 
     private final Arbiter arbiter;

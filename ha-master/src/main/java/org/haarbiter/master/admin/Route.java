@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
  * @param path the path, in which {@code {name}} stands for one segment and occurs at most once
  * @param description complete sentences in Markdown; the first is the summary
  * @param requestType the type of the JSON body; null if the request has none
- * @param responseTypes the body type by status, without errors: a record, an array of records or {@code JsonNode} for JSON, {@code String}
- *     for plain text, {@code Void} for no body
+ * @param responseTypes the body type by status, without errors: a record, an array of records or {@code JsonNode} for
+ *     JSON, {@code String} for plain text, {@code Void} for no body
  */
 record Route(
         String method,

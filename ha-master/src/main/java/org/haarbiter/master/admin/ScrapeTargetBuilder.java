@@ -13,8 +13,8 @@ public final class ScrapeTargetBuilder {
     private ScrapeTargetBuilder() {}
 
     /**
-     * The targets that this master knows, with or without a leader. Every master must give a target the same labels, or Prometheus would
-     * scrape it once for each.
+     * The targets that this master knows, with or without a leader. Every master must give a target the same labels, or
+     * Prometheus would scrape it once for each.
      */
     public static List<ScrapeTarget> build(Arbiter arbiter, MasterInfo masterInfo, long nowNanos) {
         String cluster = masterInfo.cluster();

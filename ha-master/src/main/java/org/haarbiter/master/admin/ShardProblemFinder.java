@@ -16,7 +16,10 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.jspecify.annotations.Nullable;
 
-/** Finds unsafe placements of a Redis Cluster shard and of its cluster's primaries. Failovers cause them without any error. Stateless. */
+/**
+ * Finds unsafe placements of a Redis Cluster shard and of its cluster's primaries. Failovers cause them without any
+ * error. Stateless.
+ */
 final class ShardProblemFinder {
     private static final int MAX_NAMED_GROUPS = 8;
 

@@ -12,7 +12,10 @@ import org.haarbiter.master.core.rules.forecast.SiteLossForecast;
 import org.haarbiter.master.core.rules.forecast.SiteLossPredictor;
 import org.haarbiter.master.core.state.Group;
 
-/** Collects the forecasts for the loss of one site, a group at a time, so that the leader can decide in between. Not thread-safe. */
+/**
+ * Collects the forecasts for the loss of one site, a group at a time, so that the leader can decide in between. Not
+ * thread-safe.
+ */
 public final class SiteLossViewBuilder {
     private record Row(SiteLossForecast.Outcome outcome, SiteLossView.GroupForecast view) {}
 

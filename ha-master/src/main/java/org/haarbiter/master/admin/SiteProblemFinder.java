@@ -20,8 +20,8 @@ final class SiteProblemFinder {
     private SiteProblemFinder() {}
 
     /**
-     * The problems, without a subject. Causes that have a problem of their own are left out: a pause, a blocked failover, an unreachable
-     * master, and the placement of a Redis Cluster ({@link ShardProblemFinder}).
+     * The problems, without a subject. Causes that have a problem of their own are left out: a pause, a blocked
+     * failover, an unreachable master, and the placement of a Redis Cluster ({@link ShardProblemFinder}).
      */
     static List<Problem> find(ObservedGroup observed, MasterPlacement masters) {
         Group group = observed.group();

@@ -164,7 +164,10 @@ final class TransitionViewBuilder {
         }
     }
 
-    /** Adds the commit latency of a group that must survive a site, if it has a replica in another one that may acknowledge. */
+    /**
+     * Adds the commit latency of a group that must survive a site, if it has a replica in another one that may
+     * acknowledge.
+     */
     private static void describeRemoteAcks(GroupSnapshot snapshot, TransitionMembers members, List<String> notices) {
         MemberReport primary = members.report(members.primary());
         List<String> described = new ArrayList<>();

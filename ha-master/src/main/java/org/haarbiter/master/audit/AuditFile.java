@@ -183,7 +183,10 @@ public final class AuditFile implements AutoCloseable {
         }
     }
 
-    /** Begins a new file, and deletes the oldest ones to make room for it. After a failure or a crash, the next call continues. */
+    /**
+     * Begins a new file, and deletes the oldest ones to make room for it. After a failure or a crash, the next call
+     * continues.
+     */
     private void rotate() throws IOException {
         ArrayDeque<AuditSegment> segments = new ArrayDeque<>(AuditSegment.list(file));
         long bytes = maxBytes / SEGMENTS;

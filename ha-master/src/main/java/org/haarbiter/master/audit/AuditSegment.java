@@ -13,7 +13,8 @@ import java.util.stream.Stream;
 import java.util.zip.GZIPInputStream;
 
 /**
- * One file of an audit log: the current one, or a rotated one such as {@code FILE.1}. An operator may have compressed it.
+ * One file of an audit log: the current one, or a rotated one such as {@code FILE.1}. An operator may have compressed
+ * it.
  *
  * @param current the file that is being written
  * @param number 0 for that file; higher for older ones

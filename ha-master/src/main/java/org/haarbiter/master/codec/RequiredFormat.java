@@ -8,7 +8,9 @@ import java.util.Map;
 import org.haarbiter.common.model.AddedInFormat;
 import org.jspecify.annotations.Nullable;
 
-/** Finds the oldest format version in which a log entry can be written, from its {@link AddedInFormat} marks. Stateless. */
+/**
+ * Finds the oldest format version in which a log entry can be written, from its {@link AddedInFormat} marks. Stateless.
+ */
 public final class RequiredFormat {
     private static final int FIRST = 1;
 

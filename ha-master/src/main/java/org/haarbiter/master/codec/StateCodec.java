@@ -28,7 +28,8 @@ import org.haarbiter.master.core.state.audit.AuditEvent;
 
 /**
  * Serializes log entries, snapshots and audit events as JSON. Kinds have explicit names, so that renaming a class keeps
- * old logs readable. Unknown and missing fields are errors, except that a field which is {@link AddedInFormat} is omitted while null. Thread-safe.
+ * old logs readable. Unknown and missing fields are errors, except that a field which is {@link AddedInFormat} is
+ * omitted while null. Thread-safe.
  */
 public final class StateCodec {
 

@@ -391,7 +391,9 @@ public final class Arbiter {
         return fleet.servingEntry(changes, timestampMillis);
     }
 
-    /** Removes and returns some outages that have ended without a switch, for the caller to propose. Empty on followers. */
+    /**
+     * Removes and returns some outages that have ended without a switch, for the caller to propose. Empty on followers.
+     */
     public List<LogEntry> takeOutages(long nowNanos, long timestampMillis) {
         List<LogEntry> entries = new ArrayList<>();
         for (GroupTracker tracker : isLeader() ? trackers.all() : List.<GroupTracker>of()) {
@@ -420,7 +422,9 @@ public final class Arbiter {
         return events;
     }
 
-    /** Ends an expired freeze, or pause of the fleet or a site; null if there is none or this master is not the leader. */
+    /**
+     * Ends an expired freeze, or pause of the fleet or a site; null if there is none or this master is not the leader.
+     */
     public @Nullable LogEntry expirePause(long timestampMillis) {
         return isLeader() ? fleet.expirePause(state, timestampMillis) : null;
     }
@@ -471,7 +475,10 @@ public final class Arbiter {
         return outcome;
     }
 
-    /** Asks the group's agents to report their servers' pending changes for the next seconds. This changes no server and is not logged. */
+    /**
+     * Asks the group's agents to report their servers' pending changes for the next seconds. This changes no server and
+     * is not logged.
+     */
     public void requestPlans(String group, Purpose purpose, long nowNanos) {
         GroupTracker tracker = trackers.get(group);
         if (tracker != null) {
@@ -588,8 +595,8 @@ public final class Arbiter {
     }
 
     /**
-     * The reports by which clients may be directed in a group that is not adopted. If these masters have released or lost it, a new name
-     * has no say, because a join token is enough to get one.
+     * The reports by which clients may be directed in a group that is not adopted. If these masters have released or
+     * lost it, a new name has no say, because a join token is enough to get one.
      */
     public SortedMap<String, ReceivedReport> reportsOfKnownMembers(String group, long nowNanos) {
         SortedMap<String, ReceivedReport> all = reportsOf(group);
@@ -622,7 +629,10 @@ public final class Arbiter {
         return known;
     }
 
-    /** True if the group is being adopted without this name, or these masters have lost it and the name has no signed stamp. */
+    /**
+     * True if the group is being adopted without this name, or these masters have lost it and the name has no signed
+     * stamp.
+     */
     public boolean isOutsider(String group, String member) {
         GroupTracker tracker = trackers.get(group);
         return tracker != null && state.group(group) == null && tracker.isOutsider(state, member);
@@ -639,7 +649,10 @@ public final class Arbiter {
         return tracker == null ? List.of() : tracker.describeNodes(member, nowNanos);
     }
 
-    /** The metrics addresses of a group's accepted agents that this master has heard from, even if they are unreachable now. */
+    /**
+     * The metrics addresses of a group's accepted agents that this master has heard from, even if they are unreachable
+     * now.
+     */
     public List<AgentMetricsAddress> metricsAddresses(String group, long nowNanos) {
         GroupTracker tracker = trackers.get(group);
         return tracker == null ? List.of() : tracker.metricsAddresses(nowNanos);
@@ -653,7 +666,10 @@ public final class Arbiter {
         return tracker == null ? null : errorIsolation.runIsolated(group, () -> tracker.goal(state, member, term()));
     }
 
-    /** The goal of a {@linkplain org.haarbiter.common.model.goal.HeartbeatResponse#advisory response} that is not enforced; null for none. */
+    /**
+     * The goal of a {@linkplain org.haarbiter.common.model.goal.HeartbeatResponse#advisory response} that is not
+     * enforced; null for none.
+     */
     public @Nullable Goal advisoryGoal(String group, String member) {
         GroupTracker tracker = trackers.get(group);
         return tracker == null || !isLeader()
@@ -715,7 +731,10 @@ public final class Arbiter {
         fleet.setMasters(newMasters);
     }
 
-    /** Replaces the settings. The timing, the quorum loss policy and the stamps must stay the same, because leases depend on them. */
+    /**
+     * Replaces the settings. The timing, the quorum loss policy and the stamps must stay the same, because leases
+     * depend on them.
+     */
     public void setSettings(RuleSettings changed) {
         settings = changed;
         trackers.setSettings(changed);

@@ -256,8 +256,9 @@ final class GroupTracker {
     }
 
     /**
-     * True if the rules may use this report. A join token is enough to get a certificate for a new name, so that name must have no
-     * influence. An authentic stamp that is missing from the log shows that it was accepted after the backup.
+     * True if the rules may use this report. A join token is enough to get a certificate for a new name, so that name
+     * must have no influence. An authentic stamp that is missing from the log shows that it was accepted after the
+     * backup.
      */
     private boolean isAdmitted(Group group, MemberReport report) {
         return !settings.stamps().isEnabled()
@@ -400,7 +401,10 @@ final class GroupTracker {
         history.clear();
     }
 
-    /** Discarded heartbeats were not missed. Otherwise a replica that makes a rule throw would make the primary unreachable. */
+    /**
+     * Discarded heartbeats were not missed. Otherwise a replica that makes a rule throw would make the primary
+     * unreachable.
+     */
     Leadership sinceReportsCleared(Leadership leadership) {
         return clearedNanos <= leadership.listeningSinceNanos()
                 ? leadership
@@ -415,8 +419,7 @@ final class GroupTracker {
             return;
         }
         // An outsider blocks the adoption of a group that these masters have lost, but only while it reports. A pending
-        // agent is ignored,
-        // but a master that has not applied its enrollment yet records its reports.
+        // agent is ignored, but a master that has not applied its enrollment yet records its reports.
         SortedSet<String> outsiders = epochs.outsiders();
         for (String member : epochs.stamps().keySet()) {
             if ((!isPlanned(state, member) && !epochs.provesEpochAbove(state.lastEpochOf(name), member))
@@ -454,7 +457,10 @@ final class GroupTracker {
         return reports.get(member);
     }
 
-    /** Since when every replica's heartbeats have arrived without a gap of half the heartbeat timeout; now during such a gap. */
+    /**
+     * Since when every replica's heartbeats have arrived without a gap of half the heartbeat timeout; now during such a
+     * gap.
+     */
     long replicasReportingSinceNanos(Group group, long nowNanos) {
         List<Member> replicas = group.replicas();
         return replicas.isEmpty() || replicas.stream().anyMatch(replica -> isGap(reports.get(replica.name()), nowNanos))

@@ -59,8 +59,8 @@ final class GroupTrackers {
     }
 
     /**
-     * Drops {@code UnconnectedAgents} and never-adopted groups after their heartbeats stop. They would otherwise be listed
-     * until this master exits.
+     * Drops {@code UnconnectedAgents} and never-adopted groups after their heartbeats stop. They would otherwise be
+     * listed until this master exits.
      */
     void expireIdle(ClusterState state, long listeningSinceNanos, long nowNanos) {
         long heartbeatTimeoutNanos = Nanos.ofMillis(settings.heartbeatTimeoutMillis());

@@ -11,11 +11,14 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.history.LoggedKills;
 
 /**
- * The kills that a group's agents have reported, and that the log lacks. They are kept by agent, because the report of an Elasticsearch
- * cluster omits those of its nodes. Confined to the arbiter's thread.
+ * The kills that a group's agents have reported, and that the log lacks. They are kept by agent, because the report of
+ * an Elasticsearch cluster omits those of its nodes. Confined to the arbiter's thread.
  */
 final class KillTracker {
-    /** Each kill becomes a log entry, so a compromised agent gets one in this time, after a burst. Later ones are only delayed. */
+    /**
+     * Each kill becomes a log entry, so a compromised agent gets one in this time, after a burst. Later ones are only
+     * delayed.
+     */
     private static final long INTERVAL_NANOS = 5_000_000_000L;
 
     private static final long BURST_NANOS = 20 * INTERVAL_NANOS;

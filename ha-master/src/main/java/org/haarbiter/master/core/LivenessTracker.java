@@ -106,9 +106,9 @@ public final class LivenessTracker {
     }
 
     /**
-     * True if the primary of a lossless group was {@linkplain #isPrimaryLost lost} shortly before this master's election.
-     * After a longer silence, the election may mean that a partition has just healed, and the primary's agent needs time to
-     * reconnect. Other groups wait for a lease anyway, and would lose writes to a needless failover.
+     * True if the primary of a lossless group was {@linkplain #isPrimaryLost lost} shortly before this master's
+     * election. After a longer silence, the election may mean that a partition has just healed, and the primary's agent
+     * needs time to reconnect. Other groups wait for a lease anyway, and would lose writes to a needless failover.
      */
     private boolean isLostWithLeader(Group group, long nowNanos) {
         if (!isNewLeader(nowNanos) || !group.isLosslessByAcks() || !group.commitsWait()) {
@@ -122,9 +122,9 @@ public final class LivenessTracker {
     }
 
     /**
-     * True if the primary has sent no heartbeat for the heartbeat timeout while every replica's heartbeats arrived. If that holds
-     * for masters in two sites, the links between the sites were up. One replica would not show that: each master may have
-     * seen only a local one.
+     * True if the primary has sent no heartbeat for the heartbeat timeout while every replica's heartbeats arrived. If
+     * that holds for masters in two sites, the links between the sites were up. One replica would not show that: each
+     * master may have seen only a local one.
      */
     private boolean isPrimaryLost(Group group, long nowNanos) {
         GroupTracker tracker = trackers.get(group.name());

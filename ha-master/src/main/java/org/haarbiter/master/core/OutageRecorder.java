@@ -10,9 +10,9 @@ import org.haarbiter.master.core.state.ReportEntries.OutageRecorded;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Collects the periods without writes that no switch accounts for: those that end without one, and the time before a switch that no
- * master observed. Only the primary's agent knows when such a time began. Every master collects them, because an outage often ends with
- * an election. No decision depends on them. Confined to the arbiter's thread.
+ * Collects the periods without writes that no switch accounts for: those that end without one, and the time before a
+ * switch that no master observed. Only the primary's agent knows when such a time began. Every master collects them,
+ * because an outage often ends with an election. No decision depends on them. Confined to the arbiter's thread.
  */
 final class OutageRecorder {
     /** Outages that are closer together count as one, so that a flapping server does not flood the audit log. */

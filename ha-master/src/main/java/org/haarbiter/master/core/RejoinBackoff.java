@@ -16,7 +16,9 @@ import org.haarbiter.master.core.state.MembershipStatus;
 final class RejoinBackoff {
     private static final long INTERVAL_NANOS = 20_000_000_000L;
 
-    /** The burst allowance. It is more than a host under repair needs, or a test that kills a primary every few seconds. */
+    /**
+     * The burst allowance. It is more than a host under repair needs, or a test that kills a primary every few seconds.
+     */
     private static final long BURST_NANOS = 30 * INTERVAL_NANOS;
 
     /** The earliest time at which each member may rejoin; usually in the past. */

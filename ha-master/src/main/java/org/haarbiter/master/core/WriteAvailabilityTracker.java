@@ -10,14 +10,17 @@ import org.haarbiter.master.core.state.audit.Detection;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks the last moment at which a group's primary is known to have served writes. Every master tracks it, so that a new leader
- * knows when an outage began that started before its election. The result is only reported; no decision depends on it. Confined to
- * the arbiter's thread.
+ * Tracks the last moment at which a group's primary is known to have served writes. Every master tracks it, so that a
+ * new leader knows when an outage began that started before its election. The result is only reported; no decision
+ * depends on it. Confined to the arbiter's thread.
  */
 final class WriteAvailabilityTracker {
     private static final long NEVER = Long.MIN_VALUE / 2;
 
-    /** A primary's agent reconnects within this time. After that, the replicas' reports or their absence show whether it serves writes. */
+    /**
+     * A primary's agent reconnects within this time. After that, the replicas' reports or their absence show whether it
+     * serves writes.
+     */
     private static final long SILENCE_NANOS = Nanos.ofMillis(10_000);
 
     private final OutageRecorder outages = new OutageRecorder();

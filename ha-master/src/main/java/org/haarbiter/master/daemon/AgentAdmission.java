@@ -232,7 +232,9 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
         rejections.values().removeIf(rejection -> nowNanos - rejection.nanos() > retentionNanos);
     }
 
-    /** The problem of the agents that have joined with a fleet token, and are not accepted yet; empty if there are none. */
+    /**
+     * The problem of the agents that have joined with a fleet token, and are not accepted yet; empty if there are none.
+     */
     List<Problem> pendingAgents() {
         Enrollments enrollments = loop.state().enrollments();
         List<Enrollments.Holder> pending = enrollments.holders().values().stream()
@@ -249,7 +251,10 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
                         .withCommand("member accept --all"));
     }
 
-    /** The members of adopted groups whose connected agents have an older format version than this master, as {@code GROUP/MEMBER}. */
+    /**
+     * The members of adopted groups whose connected agents have an older format version than this master, as
+     * {@code GROUP/MEMBER}.
+     */
     List<String> olderAgents() {
         ClusterState state = loop.state();
         return olderAgents.values().stream()

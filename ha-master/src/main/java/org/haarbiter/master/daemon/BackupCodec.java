@@ -15,7 +15,9 @@ import org.haarbiter.common.protocol.FormatVersion;
 
 /** Reads and writes backup files. Thread-safe. */
 final class BackupCodec {
-    /** A backup of 1,000 groups has less than 1 MB. A much larger file is something else, and could exhaust the heap. */
+    /**
+     * A backup of 1,000 groups has less than 1 MB. A much larger file is something else, and could exhaust the heap.
+     */
     private static final long MAX_BYTES = 64 << 20;
 
     private static final ObjectMapper JSON = JsonMapper.builder()
@@ -34,7 +36,8 @@ final class BackupCodec {
     /**
      * Reads a backup and verifies its checksum.
      *
-     * @throws IOException with a message for the operator, if the file is unreadable, damaged or of an unsupported format version
+     * @throws IOException with a message for the operator, if the file is unreadable, damaged or of an unsupported
+     *     format version
      */
     static Backup read(Path file) throws IOException {
         if (!Files.isRegularFile(file) || !Files.isReadable(file)) {

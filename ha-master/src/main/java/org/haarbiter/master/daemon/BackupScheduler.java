@@ -125,7 +125,10 @@ final class BackupScheduler implements AutoCloseable {
         return settings.directory().resolve(FILE_NAME.format(time));
     }
 
-    /** The times of the scheduled backups, newest first. Files from the future, after a clock was set back, do not count. */
+    /**
+     * The times of the scheduled backups, newest first. Files from the future, after a clock was set back, do not
+     * count.
+     */
     private List<Instant> listBackups(Instant now) throws IOException {
         if (!Files.isDirectory(settings.directory())) {
             return List.of();

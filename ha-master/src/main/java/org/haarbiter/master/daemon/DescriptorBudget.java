@@ -10,8 +10,8 @@ import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Divides the process's file descriptors among the master's ports, so that clients cannot take those that Raft and the agents need.
- * Thread-safe.
+ * Divides the process's file descriptors among the master's ports, so that clients cannot take those that Raft and the
+ * agents need. Thread-safe.
  */
 final class DescriptorBudget {
     /** Descriptors for the JVM, the log's files, the Raft port, hooks and outgoing connections. */
@@ -27,8 +27,8 @@ final class DescriptorBudget {
     private final List<ConnectionLimits> restricted = new ArrayList<>();
 
     /**
-     * Restricts the agent port and the Sentinel port. Agents get two thirds of what the small ports leave, or all of it if there is no
-     * Sentinel port.
+     * Restricts the agent port and the Sentinel port. Agents get two thirds of what the small ports leave, or all of it
+     * if there is no Sentinel port.
      *
      * @param limit the maximum number of open files of the process
      */
@@ -41,7 +41,9 @@ final class DescriptorBudget {
         }
     }
 
-    /** This process's limit of open files; {@link Integer#MAX_VALUE} if it has none or the platform does not report it. */
+    /**
+     * This process's limit of open files; {@link Integer#MAX_VALUE} if it has none or the platform does not report it.
+     */
     static int processLimit() {
         long limit = ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix
                 ? unix.getMaxFileDescriptorCount()

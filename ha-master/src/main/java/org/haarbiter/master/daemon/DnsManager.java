@@ -40,8 +40,8 @@ import org.slf4j.LoggerFactory;
  * Keeps DNS in line with the replicated state. The leader publishes records through the provider, and every master may
  * run the embedded DNS server. Without DNS settings it does nothing.
  *
- * <p>{@link #configure}, {@link #onApplied}, {@link #publishChanges}, {@link #onLeadershipChanged} and {@link #tick} are for the decision
- * thread. The other methods are thread-safe.
+ * <p>{@link #configure}, {@link #onApplied}, {@link #publishChanges}, {@link #onLeadershipChanged} and {@link #tick}
+ * are for the decision thread. The other methods are thread-safe.
  */
 final class DnsManager implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DnsManager.class);
@@ -98,7 +98,9 @@ final class DnsManager implements AutoCloseable {
         embeddedDns.start(maxTcpConnections);
     }
 
-    /** Switches to these settings, and publishes all records again. Null, or settings without a provider, turn DNS off. */
+    /**
+     * Switches to these settings, and publishes all records again. Null, or settings without a provider, turn DNS off.
+     */
     void configure(SharedSettings.@Nullable Dns settings, ClusterState state) {
         Zone before = zone;
         if (before != null) {

@@ -9,18 +9,23 @@ import org.haarbiter.common.protocol.FormatVersion;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether the leader may activate its build's format version, which ends an upgrade. Every voter must be known to support it, because
- * an older one would stop at the entry. So must the connected agents, or the next upgrade of the masters would reject them. Immutable.
+ * Decides whether the leader may activate its build's format version, which ends an upgrade. Every voter must be known
+ * to support it, because an older one would stop at the entry. So must the connected agents, or the next upgrade of the
+ * masters would reject them. Immutable.
  *
  * @param build the leader's {@link FormatVersion#CURRENT}
  * @param active the version in the log; {@link FormatVersion#NONE} before its first entry
- * @param masters the format version of the build of every other voter and joining master, by name; {@link FormatVersion#NONE} if it is not connected
+ * @param masters the format version of the build of every other voter and joining master, by name;
+ *     {@link FormatVersion#NONE} if it is not connected
  * @param olderAgents the members whose connected agents have an older version than the leader, as {@code GROUP/MEMBER}
  */
 record FormatActivation(int build, int active, SortedMap<String, Integer> masters, List<String> olderAgents) {
     private static final int MAX_LISTED_AGENTS = 5;
 
-    /** The version with which the first leader starts a log. It is the previous one unless every voter is known to support the leader's. */
+    /**
+     * The version with which the first leader starts a log. It is the previous one unless every voter is known to
+     * support the leader's.
+     */
     int initialVersion() {
         return obstacles().isEmpty() ? build : Math.max(1, build - 1);
     }

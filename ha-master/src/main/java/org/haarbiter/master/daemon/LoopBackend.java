@@ -784,7 +784,8 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     }
 
     /**
-     * Executes a command that bypasses the decision thread: a DNS repair, a report, a format's activation, or a Raft membership or leadership change.
+     * Executes a command that bypasses the decision thread: a DNS repair, a report, a format's activation, or a Raft
+     * membership or leadership change.
      */
     private CompletableFuture<CommandResult> executeLocally(AdminCommand command) {
         if (command instanceof AdminCommand.RepairDns repair) {
@@ -839,7 +840,8 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     }
 
     /**
-     * Forwards a command, unless an argument is malformed, its settings are invalid, or the DNS provider cannot store its records.
+     * Forwards a command, unless an argument is malformed, its settings are invalid, or the DNS provider cannot store
+     * its records.
      */
     private CompletableFuture<CommandResult> withChecks(
             AdminCommand command, Function<AdminCommand, CompletableFuture<CommandResult>> next) {

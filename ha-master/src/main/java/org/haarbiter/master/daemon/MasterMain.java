@@ -64,7 +64,9 @@ public final class MasterMain {
               2   invalid command line or settings
             """;
 
-    /** The time for which Kubernetes' DNS caches an answer by default, and a margin. Below the unit's TimeoutStartSec. */
+    /**
+     * The time for which Kubernetes' DNS caches an answer by default, and a margin. Below the unit's TimeoutStartSec.
+     */
     private static final int OWN_NAME_TIMEOUT_SECONDS = 40;
 
     private static final String CHECK = "check";

@@ -370,7 +370,10 @@ final class MasterMetrics {
         }
     }
 
-    /** Keeps exactly one series for each member that is recorded or has reported. An agent can report another site with each heartbeat. */
+    /**
+     * Keeps exactly one series for each member that is recorded or has reported. An agent can report another site with
+     * each heartbeat.
+     */
     private void updateMembers(
             String name, @Nullable Group group, Map<String, ReceivedReport> reports, long freshSinceNanos) {
         Map<String, String> sites = new HashMap<>();

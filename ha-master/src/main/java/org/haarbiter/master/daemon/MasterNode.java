@@ -103,7 +103,9 @@ public final class MasterNode implements AutoCloseable {
     /** Bounds the replay at a start. The property is only for system tests, whose logs are too short for a snapshot. */
     private static final int SNAPSHOT_EVERY_ENTRIES = Integer.getInteger("haarbiter.test.snapshotEveryEntries", 1_000);
 
-    /** Every agent has signed stamps, against which it could test guesses. This many hexadecimal digits are 128 bits. */
+    /**
+     * Every agent has signed stamps, against which it could test guesses. This many hexadecimal digits are 128 bits.
+     */
     private static final int MIN_SECRET_LENGTH = 32;
 
     /** Enough for the JVM to compile their code at the thresholds that the launcher sets. */
@@ -172,7 +174,8 @@ public final class MasterNode implements AutoCloseable {
     /**
      * Creates the components; nothing runs before {@link #start}.
      *
-     * @param settingsFile the source of the settings, from which joining hosts get the timing; null if they were built in code
+     * @param settingsFile the source of the settings, from which joining hosts get the timing; null if they were built
+     *     in code
      * @param dnsProvider for tests, replaces the DNS provider of the shared settings; otherwise null
      * @param systemd receives watchdog pings from the decision thread
      */
@@ -324,7 +327,9 @@ public final class MasterNode implements AutoCloseable {
         admin = adminServer;
     }
 
-    /** The secret is beside the key, where {@code init} and {@code join} put it. With other certificates it is optional. */
+    /**
+     * The secret is beside the key, where {@code init} and {@code join} put it. With other certificates it is optional.
+     */
     private static StampAuthenticator stampAuthenticator(@Nullable TlsSettings tls) {
         if (tls == null) {
             return StampAuthenticator.DISABLED;
@@ -624,8 +629,8 @@ public final class MasterNode implements AutoCloseable {
     }
 
     /**
-     * The problems that this master reports to the leader: those that threaten the quorum or its backups, and those with its settings.
-     * Thread-safe; does not block.
+     * The problems that this master reports to the leader: those that threaten the quorum or its backups, and those
+     * with its settings. Thread-safe; does not block.
      */
     private List<Problem> quorumProblems() {
         CertificateReloader reloader = certReloader;

@@ -143,8 +143,8 @@ public record MasterSettings(
     }
 
     /**
-     * These settings with the other masters as the roster lists them. So a master that has lost its log knows that it is
-     * not alone, and one that is not a voter waits to be added; neither bootstraps a second arbiter cluster.
+     * These settings with the other masters as the roster lists them. So a master that has lost its log knows that it
+     * is not alone, and one that is not a voter waits to be added; neither bootstraps a second arbiter cluster.
      */
     MasterSettings withRoster(Roster roster) {
         TreeMap<String, MasterAddresses> all = new TreeMap<>(masters);
@@ -302,7 +302,9 @@ public record MasterSettings(
                 : null;
     }
 
-    /** The values that leases depend on, by key. They must be the same on every master, and change only with a restart. */
+    /**
+     * The values that leases depend on, by key. They must be the same on every master, and change only with a restart.
+     */
     SortedMap<String, String> leaseSettings() {
         TreeMap<String, String> values = new TreeMap<>(Map.of("on-quorum-loss", EnumLabels.kebab(onQuorumLoss)));
         for (RecordComponent component : Timing.class.getRecordComponents()) {

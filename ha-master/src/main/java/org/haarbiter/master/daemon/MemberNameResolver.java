@@ -27,9 +27,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Resolves the members' recorded host names on the leader, and passes the addresses to the arbiter. No agent's report is used as an
- * address, so an agent's key cannot redirect clients. Lookups run on their own threads, at most one per member, and a failed one changes
- * nothing. Confined to the decision thread, except for {@link #problems} and {@link #close}.
+ * Resolves the members' recorded host names on the leader, and passes the addresses to the arbiter. No agent's report
+ * is used as an address, so an agent's key cannot redirect clients. Lookups run on their own threads, at most one per
+ * member, and a failed one changes nothing. Confined to the decision thread, except for {@link #problems} and
+ * {@link #close}.
  */
 final class MemberNameResolver implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MemberNameResolver.class);

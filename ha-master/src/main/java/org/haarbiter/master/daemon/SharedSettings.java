@@ -43,7 +43,8 @@ import org.haarbiter.master.report.ReportSettings;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings in the Raft log, as one master reads them. They differ between masters only in the contents of the files that they name.
+ * The settings in the Raft log, as one master reads them. They differ between masters only in the contents of the files
+ * that they name.
  *
  * @param decisions the settings of the failover rules, other than timing
  * @param dns the DNS settings; null if the arbiter manages no DNS records

@@ -31,11 +31,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The shared settings as this master uses them. The log always wins over the file, and no value stops a master. One that it cannot use
- * becomes a problem, and is read again every few seconds. Meanwhile a number has its default, a hook or a report fails, and DNS is off.
+ * The shared settings as this master uses them. The log always wins over the file, and no value stops a master. One
+ * that it cannot use becomes a problem, and is read again every few seconds. Meanwhile a number has its default, a hook
+ * or a report fails, and DNS is off.
  *
- * <p>{@link #refresh} is for the decision thread, so that the rules change exactly at their log entry. It reads small local files, but only
- * after a change or an error. The other methods are thread-safe.
+ * <p>{@link #refresh} is for the decision thread, so that the rules change exactly at their log entry. It reads small
+ * local files, but only after a change or an error. The other methods are thread-safe.
  */
 final class SharedSettingsTracker {
     private static final Logger LOG = LoggerFactory.getLogger(SharedSettingsTracker.class);
@@ -145,8 +146,9 @@ final class SharedSettingsTracker {
     }
 
     /**
-     * Validates a change against this state and this master's files. Errors that the current settings have too are allowed, so that a lost
-     * file blocks no other change. A change of DNS is the exception, because it makes every master load the provider again.
+     * Validates a change against this state and this master's files. Errors that the current settings have too are
+     * allowed, so that a lost file blocks no other change. A change of DNS is the exception, because it makes every
+     * master load the provider again.
      *
      * @return the command in the form of the log, bound to the version that was validated
      * @throws SettingsException with every error
@@ -186,7 +188,10 @@ final class SharedSettingsTracker {
                 command.reason());
     }
 
-    /** The zone would lose all records of such a group. A label has at most 63 characters, and a name 253 (RFC 1035, 2.3.4). */
+    /**
+     * The zone would lose all records of such a group. A label has at most 63 characters, and a name 253 (RFC 1035,
+     * 2.3.4).
+     */
     private static Optional<String> longName(SharedSettings.Dns dns, ClusterState state) {
         return state.groups().keySet().stream()
                 .flatMap(group -> Stream.of(

@@ -180,7 +180,10 @@ public final class DnsPublisher implements AutoCloseable {
         this(provider, timeout, verifyIntervalMillis, listener, DnsPublisher::backoffMillis);
     }
 
-    /** For tests: {@code retryMillis} maps the number of consecutive failures, at least 1, to the delay before the next attempt. */
+    /**
+     * For tests: {@code retryMillis} maps the number of consecutive failures, at least 1, to the delay before the next
+     * attempt.
+     */
     DnsPublisher(
             DnsProvider provider,
             Duration timeout,
@@ -222,8 +225,8 @@ public final class DnsPublisher implements AutoCloseable {
     }
 
     /**
-     * As {@link #publish}, for records that an earlier leader has published. They are read back first, and updated only if
-     * a server does not serve them. Rewriting the whole zone would delay the failovers that often follow an
+     * As {@link #publish}, for records that an earlier leader has published. They are read back first, and updated only
+     * if a server does not serve them. Rewriting the whole zone would delay the failovers that often follow an
      * election.
      */
     public void takeOver(DesiredRecords desired) {

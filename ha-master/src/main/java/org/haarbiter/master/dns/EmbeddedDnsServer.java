@@ -30,8 +30,8 @@ import org.slf4j.LoggerFactory;
  * SERVFAIL until this master has applied everything committed by then and the agents have confirmed that the log is
  * current. Otherwise it could replace newer records in caches with stale ones.
  *
- * <p>The zone is built on the decision thread. Ports are opened and closed on a thread of its own, which retries after a failure. They stay
- * open while only the zone's contents change.
+ * <p>The zone is built on the decision thread. Ports are opened and closed on a thread of its own, which retries after
+ * a failure. They stay open while only the zone's contents change.
  */
 public final class EmbeddedDnsServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(EmbeddedDnsServer.class);
@@ -88,7 +88,10 @@ public final class EmbeddedDnsServer implements AutoCloseable {
         var unused = executor.scheduleWithFixedDelay(this::reconcile, 0, REOPEN_MILLIS, TimeUnit.MILLISECONDS);
     }
 
-    /** Turns the server on, or changes its settings. If that changes the zone, the state must have a newer serial than the last one. */
+    /**
+     * Turns the server on, or changes its settings. If that changes the zone, the state must have a newer serial than
+     * the last one.
+     */
     public void turnOn(EmbeddedDnsSettings settings, GroupRecordPlanner planner, ClusterState state) {
         zoneBuilder = settings.zoneBuilder(planner);
         serverSettings = settings.server();

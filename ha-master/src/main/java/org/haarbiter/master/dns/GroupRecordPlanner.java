@@ -151,8 +151,8 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
     }
 
     /**
-     * The member's IP addresses, without host names. No address record can hold a host name, and such a member must not block updates
-     * of its group's other records.
+     * The member's IP addresses, without host names. No address record can hold a host name, and such a member must not
+     * block updates of its group's other records.
      */
     static List<String> addressesOf(Group group, String member) {
         return group.hostsOf(member).stream()

@@ -282,7 +282,10 @@ public final class ZoneBuilder {
         }
     }
 
-    /** For each region, the readers' addresses in the first of its sites that has readers. A region without readers has no entry. */
+    /**
+     * For each region, the readers' addresses in the first of its sites that has readers. A region without readers has
+     * no entry.
+     */
     private SortedMap<String, List<String>> readersByRegion(Group group) {
         TreeMap<String, List<String>> byRegion = new TreeMap<>();
         sitesByRegion.forEach((region, sites) -> {
@@ -379,7 +382,10 @@ public final class ZoneBuilder {
                 .orElse(null);
     }
 
-    /** The record sets of one name. Regional records are omitted while they have no default records, or their region is not in the settings. */
+    /**
+     * The record sets of one name. Regional records are omitted while they have no default records, or their region is
+     * not in the settings.
+     */
     private List<RecordSet> toRecordSets(List<StaticRecords> staticRecords) {
         List<RecordSet> sets = new ArrayList<>();
         for (StaticRecords defaults : staticRecords) {

@@ -21,7 +21,9 @@ import org.haarbiter.master.core.state.PendingHooks.Switch;
  */
 record HookCall(Group group, Switch switchInfo) {
 
-    /** The hook calls that are due, in the order of the groups' names, and within a group in the order of its switches. */
+    /**
+     * The hook calls that are due, in the order of the groups' names, and within a group in the order of its switches.
+     */
     static List<HookCall> due(Iterable<Group> groups) {
         List<HookCall> due = new ArrayList<>();
         for (Group group : groups) {

@@ -1,6 +1,8 @@
 package org.haarbiter.master.loop;
 
-/** An entry was not proposed, because it needs a format version that is not active yet. The message is for the operator. */
+/**
+ * An entry was not proposed, because it needs a format version that is not active yet. The message is for the operator.
+ */
 public final class InactiveFormatException extends Exception {
     private static final long serialVersionUID = 1L;
 

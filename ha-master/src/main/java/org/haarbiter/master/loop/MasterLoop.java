@@ -85,7 +85,9 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         void transferLeadership(String master);
     }
 
-    /** The listener through which the loop informs the rest of the master. Called on the loop's thread; must not block. */
+    /**
+     * The listener through which the loop informs the rest of the master. Called on the loop's thread; must not block.
+     */
     public interface Observer {
         /** Called when the state has changed, by a new entry or by log replay after a restart. */
         void onApplied(ClusterState before, ClusterState after);
@@ -135,7 +137,10 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     private final TreeSet<String> pendingQueries = new TreeSet<>();
     private final BlockingQueue<Runnable> inbox = new ArrayBlockingQueue<>(INBOX_CAPACITY);
 
-    /** The events of the loop's own thread that found the inbox full, such as failed proposals. It would wait for itself otherwise. */
+    /**
+     * The events of the loop's own thread that found the inbox full, such as failed proposals. It would wait for itself
+     * otherwise.
+     */
     private final Queue<Runnable> overflow = new ArrayDeque<>();
 
     private final ReadQueue reads;
@@ -507,8 +512,8 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     /**
-     * Proposes changes to the serving members, pause expiry, endpoint health and past outages. No writes wait for these, so once per
-     * tick is enough.
+     * Proposes changes to the serving members, pause expiry, endpoint health and past outages. No writes wait for
+     * these, so once per tick is enough.
      */
     private void decideFleetChanges() {
         LogEntry serving = arbiter.decideServing(ticker.nanos(), wallClock.getAsLong());

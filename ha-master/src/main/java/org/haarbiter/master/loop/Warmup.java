@@ -76,7 +76,8 @@ public final class Warmup {
     /**
      * Creates a warm-up with the real arbiter's timeouts.
      *
-     * @param onChanged further code to warm up, which gets the fake group after each entry. It must have no side effects
+     * @param onChanged further code to warm up, which gets the fake group after each entry. It must have no side
+     *     effects
      */
     public Warmup(RuleSettings settings, StateCodec codec, Consumer<Group> onChanged) {
         this.settings = settings.withPolicies(settings.policies().withAdoption(AdoptionMode.AUTOMATIC));
@@ -85,10 +86,11 @@ public final class Warmup {
     }
 
     /**
-     * Runs the given number of switches. Every 12 include three failovers and a switchover each of MySQL, MariaDB and Redis.
+     * Runs the given number of switches. Every 12 include three failovers and a switchover each of MySQL, MariaDB and
+     * Redis.
      *
-     * @param pause the pause after each switch. The JVM postpones or drops compilations while its queue is long, and the first
-     *     real switch would then request them again
+     * @param pause the pause after each switch. The JVM postpones or drops compilations while its queue is long, and
+     *     the first real switch would then request them again
      * @return the number completed; fewer than requested indicates a bug in the rules
      */
     public int run(int rounds, Duration pause) {

@@ -46,9 +46,10 @@ import org.haarbiter.common.tls.KeyIds;
 import org.haarbiter.common.tls.Pem;
 
 /**
- * The CA of one group's database servers. It is a root of its own, so a server's key is worthless to whatever trusts the arbiter's
- * root, such as a browser that shows the console of a master on the same host, and to the replicas of other groups. Every master
- * derives the same key from the cluster's secret, so nothing is stored or distributed. Immutable.
+ * The CA of one group's database servers. It is a root of its own, so a server's key is worthless to whatever trusts
+ * the arbiter's root, such as a browser that shows the console of a master on the same host, and to the replicas of
+ * other groups. Every master derives the same key from the cluster's secret, so nothing is stored or distributed.
+ * Immutable.
  */
 public final class DatabaseCertificateAuthority {
 
@@ -84,7 +85,10 @@ public final class DatabaseCertificateAuthority {
                 .addExtension(Extension.keyUsage, true, new KeyUsage(KeyUsage.keyCertSign | KeyUsage.cRLSign)));
     }
 
-    /** FIPS 186-5, A.2.1, with the bits of an HMAC. No group's name has a space, so no other use of the secret has this input. */
+    /**
+     * FIPS 186-5, A.2.1, with the bits of an HMAC. No group's name has a space, so no other use of the secret has this
+     * input.
+     */
     private static KeyPair deriveKeys(String secret, String group) throws GeneralSecurityException {
         AlgorithmParameters parameters = AlgorithmParameters.getInstance("EC");
         parameters.init(new ECGenParameterSpec(CURVE));
@@ -113,7 +117,10 @@ public final class DatabaseCertificateAuthority {
         return certificate;
     }
 
-    /** Issues a server's certificate. Its serial number is its agent's key ID, so that one entry of a CRL covers all renewals. */
+    /**
+     * Issues a server's certificate. Its serial number is its agent's key ID, so that one entry of a CRL covers all
+     * renewals.
+     */
     public X509Certificate issue(String agentKeyId, List<String> hosts, PublicKey key)
             throws IOException, GeneralSecurityException {
         GeneralName[] names = hosts.stream()
@@ -141,7 +148,10 @@ public final class DatabaseCertificateAuthority {
                 .addExtension(Extension.extendedKeyUsage, false, new ExtendedKeyUsage(KeyPurposeId.id_kp_serverAuth)));
     }
 
-    /** The CRL for the servers of these agents, as PEM. It lasts as long as the CA, because replicas reject every source once it has expired. */
+    /**
+     * The CRL for the servers of these agents, as PEM. It lasts as long as the CA, because replicas reject every source
+     * once it has expired.
+     */
     public String revocationList(Collection<String> agentKeyIds) throws IOException, GeneralSecurityException {
         Date issued = Date.from(now.minus(BACKDATING));
         X509v2CRLBuilder builder =

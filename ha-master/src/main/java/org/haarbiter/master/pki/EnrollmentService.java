@@ -267,7 +267,9 @@ public final class EnrollmentService {
         await(loop.commit(millis -> new PasswordEntries.PasswordCreated(group, newerThan, "arbiter", reason, millis)));
     }
 
-    /** Records the agent's progress, and returns the password with the agent's task; neither if it may not have them. */
+    /**
+     * Records the agent's progress, and returns the password with the agent's task; neither if it may not have them.
+     */
     JoinResponse.Builder replicationPassword(
             String group, String member, List<X509Certificate> chain, JoinRequest request, InetAddress source)
             throws JoinRejectedException, IOException, GeneralSecurityException {
@@ -392,7 +394,10 @@ public final class EnrollmentService {
         return issued(chain);
     }
 
-    /** The server gets the hosts of its agent's certificate and the name that clients verify, and is revoked with that certificate. */
+    /**
+     * The server gets the hosts of its agent's certificate and the name that clients verify, and is revoked with that
+     * certificate.
+     */
     JoinResponse.Builder certifyDatabase(String group, String member, X509Certificate agent, JoinRequest request)
             throws JoinRejectedException, IOException, GeneralSecurityException {
         // A clone verifies only the CA, so any certificate from it could pose as a donor.
@@ -470,8 +475,8 @@ public final class EnrollmentService {
     }
 
     /**
-     * Returns the revocations in this master's roster file to a restored log. Leader only, and from no other host: a revocation is
-     * irreversible, so a stolen key of a removed master could lock out every voter.
+     * Returns the revocations in this master's roster file to a restored log. Leader only, and from no other host: a
+     * revocation is irreversible, so a stolen key of a removed master could lock out every voter.
      */
     synchronized void restoreRevocations(String master, Set<String> keys) throws JoinRejectedException {
         for (String key : keys) {
@@ -530,7 +535,9 @@ public final class EnrollmentService {
         return known != null && known.keyId().equals(KeyIds.of(intermediate.getPublicKey()));
     }
 
-    /** Whether the log has this holder. An expiry within a day counts, so that repeated requests cannot flood the log. */
+    /**
+     * Whether the log has this holder. An expiry within a day counts, so that repeated requests cannot flood the log.
+     */
     boolean isRecorded(Holder holder) {
         Holder known = state().holder(holder.group(), holder.name());
         return known != null
@@ -561,7 +568,10 @@ public final class EnrollmentService {
         return toYaml(timing == null ? Map.of() : timing);
     }
 
-    /** The keys of this master's file that a new master needs before it has the log, or without which it would be less secure. */
+    /**
+     * The keys of this master's file that a new master needs before it has the log, or without which it would be less
+     * secure.
+     */
     private String commonKeys() {
         Map<Object, Object> common = new LinkedHashMap<>(settings);
         common.keySet()

@@ -286,7 +286,9 @@ public final class JoinServer implements AutoCloseable {
         return service.state().isPending(agent.group(1), agent.group(2)) ? "(pending)" : agent.group(1);
     }
 
-    /** A fleet token may name any number of groups, so it gets a fixed number of their rates, and the threads of one. */
+    /**
+     * A fleet token may name any number of groups, so it gets a fixed number of their rates, and the threads of one.
+     */
     private JoinResponse.Builder throttled(
             HttpListener.Request http, Token token, JoinRequest request, Operation operation)
             throws JoinRejectedException, IOException, GeneralSecurityException {

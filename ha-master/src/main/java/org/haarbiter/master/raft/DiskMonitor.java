@@ -10,8 +10,8 @@ import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the disk probe periodically and reports a probe that does not return. A hung {@code fsync} cannot be interrupted, so the probe
- * has a thread of its own. Thread-safe.
+ * Runs the disk probe periodically and reports a probe that does not return. A hung {@code fsync} cannot be
+ * interrupted, so the probe has a thread of its own. Thread-safe.
  */
 final class DiskMonitor implements AutoCloseable {
     /** Longer than the stalls of several seconds that an overloaded but working disk has. */

@@ -9,9 +9,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Fires when the leader is overdue. The library's timer only polls, once per election timeout plus jitter, so it notices
- * a dead leader after 1 to 2.6 timeouts. Once the leader is overdue, the library's random delays apply to further
- * attempts. Thread-safe.
+ * Fires when the leader is overdue. The library's timer only polls, once per election timeout plus jitter, so it
+ * notices a dead leader after 1 to 2.6 timeouts. Once the leader is overdue, the library's random delays apply to
+ * further attempts. Thread-safe.
  */
 final class ElectionTimer implements Timer {
     private enum State {
@@ -26,7 +26,8 @@ final class ElectionTimer implements Timer {
     /**
      * Creates an election timer on top of a plain one.
      *
-     * @param nanosUntilOverdue zero or less if the leader is overdue or there has been none. Must not take the node's lock
+     * @param nanosUntilOverdue zero or less if the leader is overdue or there has been none. Must not take the node's
+     *     lock
      */
     ElectionTimer(Timer timer, LongSupplier nanosUntilOverdue) {
         this.timer = timer;

@@ -10,11 +10,12 @@ import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Restricts the votes of a master whose log is empty. Such a master cannot tell a new arbiter cluster from one whose log it has lost.
- * Raft would let two of them elect each other and overwrite the log of the third.
+ * Restricts the votes of a master whose log is empty. Such a master cannot tell a new arbiter cluster from one whose
+ * log it has lost. Raft would let two of them elect each other and overwrite the log of the third.
  *
- * <p>The master does not vote until every other master has reported its last log index. If a majority has a log, it leaves the
- * election to that majority. Otherwise it votes only for the longest log, which is an empty one if the cluster is new. Thread-safe.
+ * <p>The master does not vote until every other master has reported its last log index. If a majority has a log, it
+ * leaves the election to that majority. Otherwise it votes only for the longest log, which is an empty one if the
+ * cluster is new. Thread-safe.
  */
 final class EmptyLogGuard {
     private final List<HostPort> peers;

@@ -99,7 +99,10 @@ final class GenerationGuard {
         return true;
     }
 
-    /** Evaluates the response of a master that this one has connected to. Incoming connections can never supersede a master. */
+    /**
+     * Evaluates the response of a master that this one has connected to. Incoming connections can never supersede a
+     * master.
+     */
     void onPeerResponse(HostPort peer, GenerationResponse response) {
         if (logOpen && !logEmpty && response.getGeneration() > generation) {
             listener.onSuperseded(peer, response.getGeneration());

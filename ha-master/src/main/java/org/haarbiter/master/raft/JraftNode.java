@@ -233,7 +233,10 @@ public final class JraftNode implements ReplicatedLog {
         var unused = timers.schedule(this::pollWhileLogIsEmpty, EMPTY_LOG_POLL_MILLIS, TimeUnit.MILLISECONDS);
     }
 
-    /** The problem of an empty or damaged log that restricts this node's votes; null if there is none. Any thread; does not block. */
+    /**
+     * The problem of an empty or damaged log that restricts this node's votes; null if there is none. Any thread; does
+     * not block.
+     */
     public @Nullable Problem logProblem() {
         LostEntryGuard guard = lostEntryGuard;
         if (leader != null || guard == null || !logOpen) {
@@ -297,10 +300,10 @@ public final class JraftNode implements ReplicatedLog {
     }
 
     /**
-     * The time until this node starts an election unless it hears from the leader. The followers take turns in the order
-     * of their addresses, because a split vote costs another election timeout. Their last messages from the leader may
-     * be a heartbeat interval apart. So the first waits one interval more than the timeout, after which the others grant
-     * its pre-vote, and the turns are two intervals apart.
+     * The time until this node starts an election unless it hears from the leader. The followers take turns in the
+     * order of their addresses, because a split vote costs another election timeout. Their last messages from the
+     * leader may be a heartbeat interval apart. So the first waits one interval more than the timeout, after which the
+     * others grant its pre-vote, and the turns are two intervals apart.
      */
     private long nanosUntilElection(NodeImpl raftNode) {
         long turn = voters.stream()
@@ -493,7 +496,10 @@ public final class JraftNode implements ReplicatedLog {
         return transport.isConnected(PeerTransport.peerId(member).getEndpoint());
     }
 
-    /** The format version of another member's build; {@link FormatVersion#NONE} while it is not connected. Does not block. */
+    /**
+     * The format version of another member's build; {@link FormatVersion#NONE} while it is not connected. Does not
+     * block.
+     */
     public int formatVersionOf(HostPort member) {
         return transport.formatVersionOf(member);
     }
@@ -501,8 +507,8 @@ public final class JraftNode implements ReplicatedLog {
     /**
      * Records the active format version in the data directory. Any thread; does not block.
      *
-     * @param raised true if the log or its snapshot has an earlier version. A snapshot must then replace them, because the next release
-     *     cannot read that version
+     * @param raised true if the log or its snapshot has an earlier version. A snapshot must then replace them, because
+     *     the next release cannot read that version
      */
     public void onFormatActive(int version, boolean raised) {
         requireOfJoiners(version);
@@ -522,7 +528,10 @@ public final class JraftNode implements ReplicatedLog {
         }
     }
 
-    /** From now on, {@link #addMember} rejects a master that does not support this format version. Any thread; does not block. */
+    /**
+     * From now on, {@link #addMember} rejects a master that does not support this format version. Any thread; does not
+     * block.
+     */
     public void requireOfJoiners(int version) {
         joinerFormatVersion.accumulateAndGet(version, Math::max);
     }
@@ -586,7 +595,10 @@ public final class JraftNode implements ReplicatedLog {
         return List.copyOf(joiningMembers);
     }
 
-    /** Fails if the member has the log of another generation, or cannot read this log. The library would only report that it does not catch up. */
+    /**
+     * Fails if the member has the log of another generation, or cannot read this log. The library would only report
+     * that it does not catch up.
+     */
     private CompletableFuture<Void> checkJoiner(HostPort member) {
         if (member.equals(settings.self())) {
             return CompletableFuture.completedFuture(null);
@@ -712,8 +724,8 @@ public final class JraftNode implements ReplicatedLog {
     }
 
     /**
-     * Sets the source of this master's response to {@link #requestProblems}. To be called before {@link #start}. The supplier runs on the
-     * network thread and must not block: the request threads may all be waiting for a hung disk.
+     * Sets the source of this master's response to {@link #requestProblems}. To be called before {@link #start}. The
+     * supplier runs on the network thread and must not block: the request threads may all be waiting for a hung disk.
      */
     public void setProblemsSupplier(Supplier<List<Problem>> problems) {
         transport
@@ -728,7 +740,10 @@ public final class JraftNode implements ReplicatedLog {
                         Runnable::run));
     }
 
-    /** Queries another master for its own problems, which have no subject. Fails as {@link #requestLiveness} does. Any thread. */
+    /**
+     * Queries another master for its own problems, which have no subject. Fails as {@link #requestLiveness} does. Any
+     * thread.
+     */
     public CompletableFuture<List<Problem>> requestProblems(HostPort member, Duration timeout) {
         return call(member, ProblemsRequest.getDefaultInstance(), ProblemsResponse.class, timeout)
                 .thenApply(response -> {

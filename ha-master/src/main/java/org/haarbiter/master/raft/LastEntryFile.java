@@ -11,8 +11,8 @@ import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32C;
 
 /**
- * Stores the term and index of one log entry. Writes alternate between two pages, so a torn write leaves the previous value. They change no
- * metadata of the file, and so need no commit of the file system's journal. Not thread-safe.
+ * Stores the term and index of one log entry. Writes alternate between two pages, so a torn write leaves the previous
+ * value. They change no metadata of the file, and so need no commit of the file system's journal. Not thread-safe.
  */
 final class LastEntryFile implements Closeable {
     private static final int PAGE_BYTES = 4096;

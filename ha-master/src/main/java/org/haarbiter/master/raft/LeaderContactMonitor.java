@@ -27,7 +27,10 @@ final class LeaderContactMonitor {
         lastSeenNanos = nowNanos;
     }
 
-    /** The time until the leader will have been silent for this long, in ns; zero or less if it has, or there has been none. */
+    /**
+     * The time until the leader will have been silent for this long, in ns; zero or less if it has, or there has been
+     * none.
+     */
     synchronized long nanosUntilSilentFor(long silenceMillis, long nowNanos) {
         return term < 0 ? 0 : lastSeenNanos + silenceMillis * 1_000_000 - nowNanos;
     }

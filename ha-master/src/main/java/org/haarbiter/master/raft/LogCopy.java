@@ -7,7 +7,10 @@ import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.stream.Stream;
 
-/** A temporary copy of a closed RocksDB directory, beside it. Opening the original would rewrite it, and delete the files that it no longer lists. */
+/**
+ * A temporary copy of a closed RocksDB directory, beside it. Opening the original would rewrite it, and delete the
+ * files that it no longer lists.
+ */
 final class LogCopy implements Closeable {
     private final Path root;
 

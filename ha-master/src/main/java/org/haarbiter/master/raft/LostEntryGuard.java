@@ -17,13 +17,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a master whose log has lost acknowledged entries from electing a leader that lacks them. Invariant: a master votes, also for itself,
- * only for a log that is at least as recent as the last entry that it has acknowledged. That is Raft's election rule, with that entry
- * remembered outside the log.
+ * Keeps a master whose log has lost acknowledged entries from electing a leader that lacks them. Invariant: a master
+ * votes, also for itself, only for a log that is at least as recent as the last entry that it has acknowledged. That is
+ * Raft's election rule, with that entry remembered outside the log.
  *
- * <p>The log cannot provide this: garbage at its end may be a write that never completed, or the remains of one that did. The other masters
- * cannot either, since a power cut tears all their logs. The entry is saved right after the log's own sync, by a thread for which its
- * commit does not wait. The log's next write does wait, because it rewrites the entry's page and may tear it. Thread-safe.
+ * <p>The log cannot provide this: garbage at its end may be a write that never completed, or the remains of one that
+ * did. The other masters cannot either, since a power cut tears all their logs. The entry is saved right after the
+ * log's own sync, by a thread for which its commit does not wait. The log's next write does wait, because it rewrites
+ * the entry's page and may tear it. Thread-safe.
  */
 final class LostEntryGuard implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LostEntryGuard.class);
@@ -88,7 +89,8 @@ final class LostEntryGuard implements AutoCloseable {
     }
 
     /**
-     * Must precede the removal of entries that conflict with a leader's, which would otherwise count as lost. Waits for the disk.
+     * Must precede the removal of entries that conflict with a leader's, which would otherwise count as lost. Waits for
+     * the disk.
      *
      * @return false if the file cannot be written
      */

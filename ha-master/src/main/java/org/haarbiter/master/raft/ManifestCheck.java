@@ -23,9 +23,9 @@ import org.rocksdb.SstFileReaderIterator;
 import org.rocksdb.Status;
 
 /**
- * Finds out whether the damaged end of a manifest is needed, which its bytes cannot show. Once a record has added a table file, RocksDB deletes
- * that file's sources. Without the record it would delete the table file too. So the end may be removed only if the rest has everything that
- * is in the unlisted table files.
+ * Finds out whether the damaged end of a manifest is needed, which its bytes cannot show. Once a record has added a
+ * table file, RocksDB deletes that file's sources. Without the record it would delete the table file too. So the end
+ * may be removed only if the rest has everything that is in the unlisted table files.
  */
 final class ManifestCheck {
     /** The library stores membership changes in a column family of their own. */

@@ -74,7 +74,10 @@ public final class OfflineLog implements AutoCloseable {
         void onEntry(long index, byte[] entry) throws IOException;
     }
 
-    /** The last entry of a log. Of two logs, the one with the higher term is the more recent; with equal terms, the higher index. */
+    /**
+     * The last entry of a log. Of two logs, the one with the higher term is the more recent; with equal terms, the
+     * higher index.
+     */
     public record LastEntry(long term, long index) {}
 
     private final RaftSettings settings;
@@ -96,7 +99,8 @@ public final class OfflineLog implements AutoCloseable {
     }
 
     /**
-     * Returns the last log index of each master that is running and has a log. A master that accepts no connection counts as stopped.
+     * Returns the last log index of each master that is running and has a log. A master that accepts no connection
+     * counts as stopped.
      *
      * @throws IOException if an address accepts connections but no master of this arbiter cluster responds there
      */
@@ -143,8 +147,8 @@ public final class OfflineLog implements AutoCloseable {
     }
 
     /**
-     * Reads the newest snapshot and every later entry. That includes entries that were not known to be committed, as an elected leader
-     * would commit them too. A damaged end is skipped, and stays in the log.
+     * Reads the newest snapshot and every later entry. That includes entries that were not known to be committed, as an
+     * elected leader would commit them too. A damaged end is skipped, and stays in the log.
      *
      * @throws RaftStartException if there is no log of this arbiter cluster and format version
      * @throws IOException if the log is damaged

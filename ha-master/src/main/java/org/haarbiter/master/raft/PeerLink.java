@@ -111,7 +111,9 @@ final class PeerLink {
         return current != null && current.isActive() && current.isWritable();
     }
 
-    /** The format version that the peer has stated on the current connection, or {@link FormatVersion#NONE}. Any thread. */
+    /**
+     * The format version that the peer has stated on the current connection, or {@link FormatVersion#NONE}. Any thread.
+     */
     int peerFormatVersion() {
         return peerFormatVersion;
     }
@@ -295,7 +297,10 @@ final class PeerLink {
         recheckName(current);
     }
 
-    /** A stale answer may have led to another master, which responds to pings but rejects the Raft requests for this one. */
+    /**
+     * A stale answer may have led to another master, which responds to pings but rejects the Raft requests for this
+     * one.
+     */
     private void recheckName(Channel current) {
         nameRecheck.startIfDue(current.remoteAddress(), System.nanoTime(), (old, moved) -> {
             LOG.info("master {} has moved to {}; reconnecting", peer, moved.getHostAddress());

@@ -173,8 +173,9 @@ final class PeerServer implements RpcServer {
     }
 
     /**
-     * Grants the pre-votes that pass the filter while the condition holds, which must not block. The library denies them to a candidate that
-     * its log does not name as a member. A pre-vote changes no state, and the vote itself has no such check.
+     * Grants the pre-votes that pass the filter while the condition holds, which must not block. The library denies
+     * them to a candidate that its log does not name as a member. A pre-vote changes no state, and the vote itself has
+     * no such check.
      */
     void grantPreVotesWhile(BooleanSupplier condition) {
         grantsPreVotes = condition;

@@ -68,8 +68,8 @@ final class RaftDataDirectory implements AutoCloseable {
     /**
      * Locks and checks the directory, creating it if it is missing.
      *
-     * @throws RaftStartException if it cannot be written, is in use, has an unsupported format version, or belongs to another
-     *     cluster or member
+     * @throws RaftStartException if it cannot be written, is in use, has an unsupported format version, or belongs to
+     *     another cluster or member
      */
     static RaftDataDirectory open(RaftSettings settings) throws RaftStartException {
         Path path = settings.dataDirectory().toAbsolutePath();
@@ -161,7 +161,10 @@ final class RaftDataDirectory implements AutoCloseable {
         return found;
     }
 
-    /** Records an activated format version, so that an older build refuses to start. Returns false if it is already recorded. */
+    /**
+     * Records an activated format version, so that an older build refuses to start. Returns false if it is already
+     * recorded.
+     */
     boolean raiseFormatVersion(int version, RaftSettings settings) throws RaftStartException {
         if (version <= checkFormatVersion(path)) {
             return false;
@@ -320,7 +323,10 @@ final class RaftDataDirectory implements AutoCloseable {
         writeDurably(SUPERSEDED, message + "\n");
     }
 
-    /** Creates an empty subdirectory. It is inside the data directory, which may be a mount point, so that a rename reaches it. */
+    /**
+     * Creates an empty subdirectory. It is inside the data directory, which may be a mount point, so that a rename
+     * reaches it.
+     */
     Path newSubdirectory(String prefix) throws IOException {
         return Files.createTempDirectory(path, prefix);
     }

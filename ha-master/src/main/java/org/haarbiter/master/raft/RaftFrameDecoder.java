@@ -16,10 +16,10 @@ import org.haarbiter.common.protocol.FormatVersion;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decodes frames: a four-byte length, the number of a {@link RaftMessageKind}, the call ID, and the protobuf message. The
- * accepting side first reads a greeting: a length, {@code HARAFT} with the format version, and the cluster's group ID.
- * Invalid input closes the connection before it is processed: a length is checked before bytes are buffered for it, and
- * a kind before its body is parsed.
+ * Decodes frames: a four-byte length, the number of a {@link RaftMessageKind}, the call ID, and the protobuf message.
+ * The accepting side first reads a greeting: a length, {@code HARAFT} with the format version, and the cluster's group
+ * ID. Invalid input closes the connection before it is processed: a length is checked before bytes are buffered for it,
+ * and a kind before its body is parsed.
  */
 final class RaftFrameDecoder extends LengthFieldBasedFrameDecoder {
     static final String GREETING = "HARAFT" + FormatVersion.CURRENT + " ";

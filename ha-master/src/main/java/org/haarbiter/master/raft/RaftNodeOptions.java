@@ -3,8 +3,8 @@ package org.haarbiter.master.raft;
 import com.alipay.sofa.jraft.option.NodeOptions;
 
 /**
- * Node options that carry the node's transport and guard to its RPC client. The library passes its options to the client that the
- * factory creates.
+ * Node options that carry the node's transport and guard to its RPC client. The library passes its options to the
+ * client that the factory creates.
  */
 final class RaftNodeOptions extends NodeOptions {
     private static final int LEADER_LEASE_FACTOR = 3;

@@ -9,7 +9,8 @@ import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32C;
 
 /**
- * The single file of a snapshot: a magic number, the state's checksum and length, and the state, which names its own format version.
+ * The single file of a snapshot: a magic number, the state's checksum and length, and the state, which names its own
+ * format version.
  */
 final class SnapshotFile {
     static final String NAME = "state";

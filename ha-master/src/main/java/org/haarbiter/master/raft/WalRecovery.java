@@ -19,11 +19,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Cuts the damaged ends off the files to which RocksDB appends: its write-ahead logs (WAL) and its manifest. It makes no cut that would leave
- * a gap. {@link LostEntryGuard} then knows whether an acknowledged entry is missing from the end of the Raft log.
+ * Cuts the damaged ends off the files to which RocksDB appends: its write-ahead logs (WAL) and its manifest. It makes
+ * no cut that would leave a gap. {@link LostEntryGuard} then knows whether an acknowledged entry is missing from the
+ * end of the Raft log.
  *
- * <p>Both kinds of file consist of 32 KiB blocks. Each record has a masked CRC32C (4 bytes), a length (2), a type (1) and a payload. A write
- * that crosses a block boundary is split into several records. Source: "Write Ahead Log File Format" in the RocksDB wiki.
+ * <p>Both kinds of file consist of 32 KiB blocks. Each record has a masked CRC32C (4 bytes), a length (2), a type (1)
+ * and a payload. A write that crosses a block boundary is split into several records. Source: "Write Ahead Log File
+ * Format" in the RocksDB wiki.
  */
 final class WalRecovery {
     private static final Logger LOG = LoggerFactory.getLogger(WalRecovery.class);
@@ -36,7 +38,10 @@ final class WalRecovery {
     private static final int LAST_FRAGMENT = 4;
     private static final int CRC_MASK = 0xa282ead8;
 
-    /** A write to the WAL begins with the sequence number of its first operation (8 bytes), and the number of operations (4). */
+    /**
+     * A write to the WAL begins with the sequence number of its first operation (8 bytes), and the number of operations
+     * (4).
+     */
     private static final int BATCH_HEADER_BYTES = 12;
 
     /**

@@ -6,7 +6,9 @@ import org.haarbiter.common.api.ReportView;
 import org.haarbiter.common.model.report.ResourceUsage;
 import org.haarbiter.master.core.reports.ReportState;
 
-/** Fits a straight line to the daily peaks of one resource by least squares, and finds where it reaches the limit. Pure. */
+/**
+ * Fits a straight line to the daily peaks of one resource by least squares, and finds where it reaches the limit. Pure.
+ */
 final class CapacityForecast {
     private static final double DAY_MILLIS = 86_400_000;
     private static final int MIN_DAYS = 5;
@@ -15,7 +17,9 @@ final class CapacityForecast {
     /** The part of the variance that the line must explain (R squared). Below it, the growth may be noise. */
     private static final double MIN_FIT = 0.5;
 
-    /** A fall by this part of the limit is taken as an enlargement or a cleanup, which makes the earlier peaks useless. */
+    /**
+     * A fall by this part of the limit is taken as an enlargement or a cleanup, which makes the earlier peaks useless.
+     */
     private static final double RESTART_DROP = 0.1;
 
     /** A peak as a fraction of the limit, and its time in days from now. */

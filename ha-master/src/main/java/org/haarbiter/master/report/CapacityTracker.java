@@ -65,7 +65,9 @@ public final class CapacityTracker {
         peaks.clear();
     }
 
-    /** A forecast for each group and resource that is currently reported, in the order of {@link ReportView#capacity}. */
+    /**
+     * A forecast for each group and resource that is currently reported, in the order of {@link ReportView#capacity}.
+     */
     public List<ReportView.Capacity> forecasts(ReportState history, long nowMillis) {
         List<ReportView.Capacity> rows = new ArrayList<>();
         new TreeMap<>(fullest)

@@ -40,8 +40,8 @@ import org.slf4j.LoggerFactory;
  * Sends the scheduled reports and records the daily usage while this master leads, on its own thread.
  *
  * <p>A delivery is committed to the log after the server has accepted it, separately for each channel. So a report is
- * delivered at least once. It is repeated only if the server's confirmation is lost, or if the leader changes between the
- * start of a delivery and its commit; the repetition has the same ID.
+ * delivered at least once. It is repeated only if the server's confirmation is lost, or if the leader changes between
+ * the start of a delivery and its commit; the repetition has the same ID.
  */
 public final class ReportScheduler implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ReportScheduler.class);
@@ -191,7 +191,9 @@ public final class ReportScheduler implements AutoCloseable {
         }
     }
 
-    /** True if this master leads and has applied all that earlier leaders committed. Anything due must be checked again. */
+    /**
+     * True if this master leads and has applied all that earlier leaders committed. Anything due must be checked again.
+     */
     private boolean isCurrentLeader() throws ExecutionException, TimeoutException, InterruptedException {
         await(context.catchUp());
         return context.isLeader();

@@ -16,7 +16,10 @@ import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.tls.TlsContext;
 
-/** Posts a report as JSON. Only a 2xx status confirms it; a redirect is not followed, because it would disclose the token. */
+/**
+ * Posts a report as JSON. Only a 2xx status confirms it; a redirect is not followed, because it would disclose the
+ * token.
+ */
 record WebhookChannel(ReportSettings.Webhook settings) implements ReportChannel {
     @Override
     public String name() {
@@ -59,7 +62,10 @@ record WebhookChannel(ReportSettings.Webhook settings) implements ReportChannel 
         }
     }
 
-    /** The JDK's client reports these failures as a chain of exceptions without messages, which is of no use to an operator. */
+    /**
+     * The JDK's client reports these failures as a chain of exceptions without messages, which is of no use to an
+     * operator.
+     */
     private static IOException withMessage(ConnectException failure) {
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
             if (cause instanceof UnresolvedAddressException) {

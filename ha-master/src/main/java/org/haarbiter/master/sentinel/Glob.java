@@ -36,7 +36,9 @@ record Glob(String pattern) {
         return patternPos == pattern.length();
     }
 
-    /** The position in the pattern after the part at the given position; -1 if that part doesn't match the character. */
+    /**
+     * The position in the pattern after the part at the given position; -1 if that part doesn't match the character.
+     */
     private int matchOne(int patternPos, char ch) {
         char token = pattern.charAt(patternPos);
         if (token == '?') {

@@ -25,21 +25,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Pushes the primaries of SQL groups to {@code ha-client}, on the Sentinel port. Every message is a RESP array of strings:
+ * Pushes the primaries of SQL groups to {@code ha-client}, on the Sentinel port. Every message is a RESP array of
+ * strings:
  *
  * <pre>
  * from the client  ARBITER WATCH GROUP...     requests the groups' routes, now and after each change
  *                  ARBITER IDLE GROUP EPOCH   it has no open transaction on the draining primary
- * from the master  route GROUP EPOCH STATE HOST PORT LOSSLESS   STATE is draining, sealing, promoting or steady; LOSSLESS is 0 or 1
+ * from the master  route GROUP EPOCH STATE HOST PORT LOSSLESS
+ *                                             STATE is draining, sealing, promoting or steady; LOSSLESS is 0 or 1
  *                  unmanaged GROUP
- *                  quorum 0|1                 every second: whether this master's routes are current; the client answers with PING
+ *                  quorum 0|1                 every second: whether this master's routes are current; the client
+ *                                             answers with PING
  * </pre>
  *
- * <p>Applications keep their client for years. It ignores other kinds of messages and further strings at the end of one, up to 256 strings
- * of 4 KB. In a state that it does not know, it treats the group as if no master were reachable, so map a new phase to one of these.
+ * <p>Applications keep their client for years. It ignores other kinds of messages and further strings at the end of
+ * one, up to 256 strings of 4 KB. In a state that it does not know, it treats the group as if no master were reachable,
+ * so map a new phase to one of these.
  *
- * <p>The decision thread only marks a group as changed, so its work does not depend on the number of clients. Everything else is confined
- * to the listener's thread.
+ * <p>The decision thread only marks a group as changed, so its work does not depend on the number of clients.
+ * Everything else is confined to the listener's thread.
  */
 public final class RouteFeed {
     /** A client's connection. */
@@ -54,18 +58,25 @@ public final class RouteFeed {
     private static final Logger LOG = LoggerFactory.getLogger(RouteFeed.class);
     private static final long QUORUM_INTERVAL_MILLIS = 1_000;
 
-    /** No switchover waits for a client that has been silent for this long. The connection to a lost host stays open for minutes. */
+    /**
+     * No switchover waits for a client that has been silent for this long. The connection to a lost host stays open for
+     * minutes.
+     */
     private static final long SILENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(4 * QUORUM_INTERVAL_MILLIS);
 
-    /** A client's groups are a bit set of their hashes, so that it costs 2 KB whatever it watches. It ignores the others that match. */
+    /**
+     * A client's groups are a bit set of their hashes, so that it costs 2 KB whatever it watches. It ignores the others
+     * that match.
+     */
     private static final int FILTER_BITS = 1 << 14;
 
     /** About 10 KB, which a socket accepts at once. */
     private static final int ROUTES_PER_WRITE = 100;
 
     /**
-     * A follower only repeats the leader's messages, for clients that cannot reach the leader. It waits 1 ms for this many clients, so
-     * that a large number does not take CPU time from the switch, and then sends only its latest state.
+     * A follower only repeats the leader's messages, for clients that cannot reach the leader. It waits 1 ms for this
+     * many clients, so that a large number does not take CPU time from the switch, and then sends only its latest
+     * state.
      */
     private static final int WATCHERS_PER_FOLLOWER_MILLI = 5;
 
@@ -143,8 +154,8 @@ public final class RouteFeed {
     }
 
     /**
-     * Runs the action once the clients have ended their transactions on the group's draining primary, or have had their time. Without
-     * clients it runs at once. An action that is still waiting is dropped for a later one. Any thread.
+     * Runs the action once the clients have ended their transactions on the group's draining primary, or have had their
+     * time. Without clients it runs at once. An action that is still waiting is dropped for a later one. Any thread.
      */
     public void afterTransactionsEnd(String group, Runnable action) {
         Drain drain = drains.get(group);

@@ -10,14 +10,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Publishes the changes of the groups as Sentinel's events, in the format of "Pub/Sub messages" in its documentation. Jedis, ioredis and
- * go-redis act on {@code +switch-master}. Lettuce queries the replicas again only after an event, so each change of their list or their
- * flags needs one. Redisson and redis-py poll. Confined to the decision thread.
+ * Publishes the changes of the groups as Sentinel's events, in the format of "Pub/Sub messages" in its documentation.
+ * Jedis, ioredis and go-redis act on {@code +switch-master}. Lettuce queries the replicas again only after an event, so
+ * each change of their list or their flags needs one. Redisson and redis-py poll. Confined to the decision thread.
  */
 final class SentinelEvents {
     private static final Logger LOG = LoggerFactory.getLogger(SentinelEvents.class);
 
-    /** A client queries only once after an event. That fails without a quorum, and a client that was not connected gets no event. */
+    /**
+     * A client queries only once after an event. That fails without a quorum, and a client that was not connected gets
+     * no event.
+     */
     private static final long REPEAT_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     private final BiConsumer<String, String> publisher;
@@ -38,7 +41,10 @@ final class SentinelEvents {
         }
     }
 
-    /** Announces how the members' flags differ from the last call for this group, and from time to time the replicas that are still down. */
+    /**
+     * Announces how the members' flags differ from the last call for this group, and from time to time the replicas
+     * that are still down.
+     */
     void announceMembers(SentinelGroup group, long nowNanos) {
         announceChanges(group);
         if (group.replicas().stream().noneMatch(SentinelGroup.Replica::down)) {

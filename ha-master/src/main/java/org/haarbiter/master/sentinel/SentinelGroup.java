@@ -85,9 +85,9 @@ record SentinelGroup(
     }
 
     /**
-     * A group that is not adopted, so that clients can use the masters before an adoption and after a release. Another tool may move the
-     * primary at any time, so only current reports count. The primary is the member that most of them name: a former primary often
-     * restarts writable, and a primary's own agent may be stopped.
+     * A group that is not adopted, so that clients can use the masters before an adoption and after a release. Another
+     * tool may move the primary at any time, so only current reports count. The primary is the member that most of them
+     * name: a former primary often restarts writable, and a primary's own agent may be stopped.
      *
      * @return null if the reports show no single primary, so that clients ask another Sentinel
      */

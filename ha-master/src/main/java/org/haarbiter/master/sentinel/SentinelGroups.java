@@ -19,8 +19,8 @@ import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The Redis groups in this master's applied state, and those that it only observes. Written by the decision thread, readable by any. Replica reports are
- * as of the decision thread's last tick.
+ * The Redis groups in this master's applied state, and those that it only observes. Written by the decision thread,
+ * readable by any. Replica reports are as of the decision thread's last tick.
  */
 public final class SentinelGroups implements SentinelCommandHandler.GroupSource {
     /**
@@ -28,7 +28,10 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
      */
     private static final long EVALUATION_NANOS = 1_000_000_000;
 
-    /** The members' reports at a tick. Their age counts from that tick, so that a replica's flags never change without an event. */
+    /**
+     * The members' reports at a tick. Their age counts from that tick, so that a replica's flags never change without
+     * an event.
+     */
     private record Tick(Map<String, SortedMap<String, ReceivedReport>> reports, long nanos) {
         SortedMap<String, ReceivedReport> reportsOf(String group) {
             return reports.getOrDefault(group, Collections.emptySortedMap());
@@ -80,7 +83,9 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
         events.announcePrimary(group.name(), group.clientAddressOf(group.primary()));
     }
 
-    /** Refreshes the members' heartbeats and the groups' readiness, and publishes the changes, at a tick of the loop. */
+    /**
+     * Refreshes the members' heartbeats and the groups' readiness, and publishes the changes, at a tick of the loop.
+     */
     public void tick(Arbiter arbiter, long nowNanos, long timestampMillis) {
         TreeMap<String, SortedMap<String, ReceivedReport>> newReports = new TreeMap<>();
         boolean evaluate = nowNanos - evaluatedNanos >= EVALUATION_NANOS;

@@ -89,7 +89,9 @@ public final class SentinelServer implements AutoCloseable {
      */
     private static final int MAX_OUTPUT_BYTES = 32 << 20;
 
-    /** About 10 KB, which a socket accepts at once. Larger writes to all clients would exceed {@link #MAX_OUTPUT_BYTES}. */
+    /**
+     * About 10 KB, which a socket accepts at once. Larger writes to all clients would exceed {@link #MAX_OUTPUT_BYTES}.
+     */
     private static final int EVENTS_PER_WRITE = 100;
 
     private static final int MAX_QUEUED_EVENTS = 100_000;
@@ -299,7 +301,10 @@ public final class SentinelServer implements AutoCloseable {
             processPending(context);
         }
 
-        /** Also holds back the commands that were already read: one read can have 30,000, and answering them would delay the routes. */
+        /**
+         * Also holds back the commands that were already read: one read can have 30,000, and answering them would delay
+         * the routes.
+         */
         private void throttle(ChannelHandlerContext context) {
             limits.recordRejection(
                     ConnectionLimits.Reason.RATE,

@@ -14,7 +14,10 @@ import java.util.Set;
 import org.haarbiter.common.formats.ReleasedFormats;
 import org.junit.jupiter.api.Test;
 
-/** A program that was written for a release's admin API still works. Schemas are compared by content, because their names are not sent. */
+/**
+ * A program that was written for a release's admin API still works. Schemas are compared by content, because their
+ * names are not sent.
+ */
 class ApiFormatTest {
     private static final ObjectMapper JSON = new ObjectMapper();
 

@@ -31,7 +31,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Starts on the data directories, and reads the backups, of the released format versions. This covers the Raft library's own files. */
+/**
+ * Starts on the data directories, and reads the backups, of the released format versions. This covers the Raft
+ * library's own files.
+ */
 class StorageFormatTest {
     private static final int TIMEOUT_SECONDS = 60;
 

@@ -99,7 +99,9 @@ final class ProtocolResponses {
                 .writeBytes(ascii(header + body)));
     }
 
-    /** SETTINGS, then HEADERS with status 200, DATA and trailers on stream 3, which is the first one that Netty uses. */
+    /**
+     * SETTINGS, then HEADERS with status 200, DATA and trailers on stream 3, which is the first one that Netty uses.
+     */
     static byte[] grpc(String dataHex, String status) {
         ByteBuf frames = Unpooled.buffer();
         frame(frames, 4, 0, 0, new byte[0]);

@@ -84,7 +84,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Runs one scenario file against three masters that share a log. Inputs and comments start in column 0; outputs are
- * indented. Time is simulated, with a heartbeat every {@value #HEARTBEAT_MILLIS} ms. The verbs are listed in src/test/scenario-format.md.
+ * indented. Time is simulated, with a heartbeat every {@value #HEARTBEAT_MILLIS} ms. The verbs are listed in
+ * src/test/scenario-format.md.
  */
 final class MasterScenario {
     static final int HEARTBEAT_MILLIS = 100;
@@ -1054,7 +1055,9 @@ final class MasterScenario {
         }
     }
 
-    /** Commits the outages that have ended without a switch, and prints those of the availability report, oldest first. */
+    /**
+     * Commits the outages that have ended without a switch, and prints those of the availability report, oldest first.
+     */
     private void printReport(ScenarioLine line) {
         line.requireAtMost(0);
         Arbiter currentLeader = requireLeader(line);

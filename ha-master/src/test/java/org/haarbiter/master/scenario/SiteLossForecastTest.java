@@ -43,8 +43,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Compares the forecast for the loss of a site with what the rules then do. A layout has a letter for each member's site, the primary's
- * first. A capital letter is a backup replica, which is not electable.
+ * Compares the forecast for the loss of a site with what the rules then do. A layout has a letter for each member's
+ * site, the primary's first. A capital letter is a backup replica, which is not electable.
  */
 @Tag("ci")
 class SiteLossForecastTest {
@@ -113,7 +113,10 @@ class SiteLossForecastTest {
         return new MasterPlacement(new TreeMap<>(Map.of("m1", first, "m2", second, "m3", third)), new TreeSet<>());
     }
 
-    /** A leader and one steady group whose agents follow their goals. A lost replica's connection stays open, as after a power failure. */
+    /**
+     * A leader and one steady group whose agents follow their goals. A lost replica's connection stays open, as after a
+     * power failure.
+     */
     private static final class World {
         private static final ScenarioLine LINE = new ScenarioLine("SiteLossForecastTest", 1, List.of("heartbeat"));
 

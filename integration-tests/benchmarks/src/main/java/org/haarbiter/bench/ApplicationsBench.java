@@ -46,7 +46,10 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** The program behind {@code scripts/bench.sh applications}. A {@link BankApplication} on each route and the probe all see the same fault. */
+/**
+ * The program behind {@code scripts/bench.sh applications}. A {@link BankApplication} on each route and the probe all
+ * see the same fault.
+ */
 @Command(
         name = "applications",
         mixinStandardHelpOptions = true,
@@ -185,7 +188,10 @@ public final class ApplicationsBench implements Callable<Integer> {
         return cluster.awaitSteady(TIMEOUT);
     }
 
-    /** Opens the connections that this many idle application processes would have. Their messages stay in the sockets' buffers. */
+    /**
+     * Opens the connections that this many idle application processes would have. Their messages stay in the sockets'
+     * buffers.
+     */
     private void startWatchers() throws Exception {
         List<Socket> sockets = new ArrayList<>();
         for (int i = 0; i < watchers; i++) {

@@ -23,8 +23,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Measures the time from the start of a commit that no replica can acknowledge until the agent resets its connection. On MariaDB, a query
- * timeout that expires earlier completes that commit.
+ * Measures the time from the start of a commit that no replica can acknowledge until the agent resets its connection.
+ * On MariaDB, a query timeout that expires earlier completes that commit.
  */
 @Command(name = "scripts/bench.sh cancel-window")
 public final class CancelWindowBench implements Callable<Integer> {

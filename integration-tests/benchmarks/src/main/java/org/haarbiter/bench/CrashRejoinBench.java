@@ -49,7 +49,9 @@ public final class CrashRejoinBench implements Callable<Integer> {
     @Option(names = "--mysql")
     private String series = "default";
 
-    /** Runs the benchmark. Exits with 1 if the members differ or one does not rejoin, and with 2 for invalid arguments. */
+    /**
+     * Runs the benchmark. Exits with 1 if the members differ or one does not rejoin, and with 2 for invalid arguments.
+     */
     public static void main(String[] args) {
         System.exit(new CommandLine(new CrashRejoinBench()).execute(args));
     }

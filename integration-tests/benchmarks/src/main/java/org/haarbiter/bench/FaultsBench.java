@@ -171,7 +171,8 @@ public final class FaultsBench implements Callable<Integer> {
     }
 
     /**
-     * The test cluster specification for an engine. Redis gets only two replicas, because a write with {@code WAIT 1} is safe only if all are reachable.
+     * The test cluster specification for an engine. Redis gets only two replicas, because a write with {@code WAIT 1}
+     * is safe only if all are reachable.
      */
     public static TestClusterSpec clusterSpec(TestClusterSpec.Engine targetEngine, Path workDir, String profile) {
         int members = targetEngine.isSql() ? 4 : 3;

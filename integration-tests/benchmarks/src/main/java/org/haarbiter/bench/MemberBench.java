@@ -346,7 +346,10 @@ public final class MemberBench implements Callable<Integer> {
         System.out.printf("%-40s %.2f ms of CPU time (%d operations)%n", label, millis, count);
     }
 
-    /** Measures the latencies of all services at the same time, so that other work on this machine slows all of them alike. */
+    /**
+     * Measures the latencies of all services at the same time, so that other work on this machine slows all of them
+     * alike.
+     */
     private void measureLatencies(MemberFleet fleet, Path workDir)
             throws IOException, SQLException, InterruptedException {
         int maxShards = shards.stream().mapToInt(Integer::intValue).max().orElse(0);

@@ -43,8 +43,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Measures what the arbiter costs a busy, healthy group, beside the same servers without it. Each run has new servers, and
- * each round takes the set-ups in another order, because a machine's speed varies over minutes.
+ * Measures what the arbiter costs a busy, healthy group, beside the same servers without it. Each run has new servers,
+ * and each round takes the set-ups in another order, because a machine's speed varies over minutes.
  */
 @Command(name = "scripts/bench.sh overhead")
 public final class OverheadBench implements Callable<Integer> {

@@ -386,7 +386,10 @@ final class OverloadScenario implements AutoCloseable {
                                 && !problem.command().isEmpty());
     }
 
-    /** The masters' newest term. Retries, since on an overloaded host the first attempt may get no response from any master. */
+    /**
+     * The masters' newest term. Retries, since on an overloaded host the first attempt may get no response from any
+     * master.
+     */
     private long latestTerm() throws IOException {
         long deadline = System.nanoTime() + RECOVERY_TIMEOUT.toNanos();
         long newest = 0;

@@ -42,8 +42,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Measures what each policy costs a group with a replica beside its primary and one in another site, and the outage when the primary's site is
- * lost. Each delay gets a new cluster, so the outage is that of a first failover.
+ * Measures what each policy costs a group with a replica beside its primary and one in another site, and the outage
+ * when the primary's site is lost. Each delay gets a new cluster, so the outage is that of a first failover.
  */
 @Command(name = "scripts/bench.sh survive")
 public final class SurviveBench implements Callable<Integer> {
@@ -54,7 +54,10 @@ public final class SurviveBench implements Callable<Integer> {
     private static final Duration WARM_UP = Duration.ofSeconds(2);
     private static final int OUTAGE_WRITES_PER_SECOND = 200;
 
-    /** The policies, with the number of replicas that each lets acknowledge. The last is the default, under which the site is lost. */
+    /**
+     * The policies, with the number of replicas that each lets acknowledge. The last is the default, under which the
+     * site is lost.
+     */
     private enum Policy {
         ASYNCHRONOUS("available", "host", 0),
         HOST("lossless", "host", 2),
@@ -269,7 +272,10 @@ public final class SurviveBench implements Callable<Integer> {
         return durations;
     }
 
-    /** Cuts the power of the primary's site, and returns the outage of a client of the DNS name in the other site, in ms. */
+    /**
+     * Cuts the power of the primary's site, and returns the outage of a client of the DNS name in the other site, in
+     * ms.
+     */
     private double loseSite(TestCluster cluster, SqlServer primary) throws IOException {
         TestTopology topology = cluster.topology();
         WriteWorkload client = WriteWorkload.start(

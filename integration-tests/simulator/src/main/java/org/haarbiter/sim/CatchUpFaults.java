@@ -11,7 +11,8 @@ import org.haarbiter.master.core.state.policy.SitePolicy;
 
 /**
  * Sets site policies and promotion priorities, lets the preferred replica fall behind, and fails the primary. During
- * the catch-up, the donor, a preferred replica or the masters often fail too. These faults have their own random stream.
+ * the catch-up, the donor, a preferred replica or the masters often fail too. These faults have their own random
+ * stream.
  */
 final class CatchUpFaults {
     private static final Pattern REMEDY =

@@ -67,7 +67,10 @@ final class FaultInjector {
         world.eventQueue.schedule(rng.millis(200, 2_000), () -> makeServersBusy(rng));
     }
 
-    /** Partitions a primary from its replicas until the network heals, in half of the cases by a lost carrier. The masters still reach all members. */
+    /**
+     * Partitions a primary from its replicas until the network heals, in half of the cases by a lost carrier. The
+     * masters still reach all members.
+     */
     void isolatePrimary(SeededRandom rng, long endNanos) {
         world.checksConnectivity = true;
         SimGroup group = world.groups.get(rng.nextInt(world.groups.size()));

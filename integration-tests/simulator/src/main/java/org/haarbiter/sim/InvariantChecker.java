@@ -126,7 +126,10 @@ final class InvariantChecker {
         /** The time from the start of the switch to the selection of the latest candidate. */
         long choiceNanos;
 
-        /** True once a replica with other writes under the primary's GTIDs has joined; see {@link Exemption#REUSED_GTID}. */
+        /**
+         * True once a replica with other writes under the primary's GTIDs has joined; see
+         * {@link Exemption#REUSED_GTID}.
+         */
         boolean reusedGtids;
 
         boolean lossAccepted;
@@ -223,8 +226,8 @@ final class InvariantChecker {
     }
 
     /**
-     * Checks the kill of a server whose commits wait: another member is selected, or the failover has been blocked for a lease. If the
-     * minimum position may include those commits, a successor must be writable.
+     * Checks the kill of a server whose commits wait: another member is selected, or the failover has been blocked for
+     * a lease. If the minimum position may include those commits, a successor must be writable.
      *
      * @param goal the goal when the step began that kills it
      * @param epochNanos how long its agent had known that goal's epoch by then
@@ -363,9 +366,9 @@ final class InvariantChecker {
     }
 
     /**
-     * Checks what the lossless proof relies on: every acknowledged write is on W replicas of the sync set, or within the minimum
-     * position. Only an acknowledgement or an entry can change that. A violation loses a write only if the right servers
-     * fail next.
+     * Checks what the lossless proof relies on: every acknowledged write is on W replicas of the sync set, or within
+     * the minimum position. Only an acknowledgement or an entry can change that. A violation loses a write only if the
+     * right servers fail next.
      */
     private void checkReplicated(GroupHistory history, @Nullable Group before, Group group, Supplier<String> event) {
         Write latest = history.replicatedWrite;
@@ -407,8 +410,8 @@ final class InvariantChecker {
     }
 
     /**
-     * Stops counting the copies of the latest write if a member that the log does not count has acknowledged it. Such a member is a semi-sync
-     * client outside the group. Invariant 3 still covers the write while its agent runs.
+     * Stops counting the copies of the latest write if a member that the log does not count has acknowledged it. Such a
+     * member is a semi-sync client outside the group. Invariant 3 still covers the write while its agent runs.
      */
     private void excuseUncountedAck(GroupHistory history, Group group, SimServer writer, Collection<Member> counted) {
         Write write = history.replicatedWrite;
@@ -521,8 +524,8 @@ final class InvariantChecker {
     }
 
     /**
-     * Checks the limit on automatic rebuilds, in the log and on the agents. A transfer stops counting if its agent was unreachable for
-     * long, or if a command or a restore of the masters has taken its slot away.
+     * Checks the limit on automatic rebuilds, in the log and on the agents. A transfer stops counting if its agent was
+     * unreachable for long, or if a command or a restore of the masters has taken its slot away.
      */
     private void checkRebuildLimit(LogEntry entry, ClusterState state) {
         boolean releasedAsIdle = entry instanceof MemberEntries.RebuildEnded ended
@@ -559,7 +562,10 @@ final class InvariantChecker {
         }
     }
 
-    /** Checks that the latest writer has a write that a healthy replica had received before the failover, whatever the group's policy. */
+    /**
+     * Checks that the latest writer has a write that a healthy replica had received before the failover, whatever the
+     * group's policy.
+     */
     void checkWriterHas(SimGroup group, SimServer replica, long transaction) {
         GroupHistory history = history(group.name);
         SimServer writer = history.lastAckServer;
@@ -763,7 +769,10 @@ final class InvariantChecker {
         }
     }
 
-    /** Checks that a switch that claims no loss keeps the writes of the previous primary, in every engine and under every policy. */
+    /**
+     * Checks that a switch that claims no loss keeps the writes of the previous primary, in every engine and under
+     * every policy.
+     */
     private void checkClaim(GroupHistory history, SimServer server, long epoch) {
         for (Write write : history.ledger.matching(each -> each.inCurrentTerm)) {
             write.inCurrentTerm = false;
@@ -872,8 +881,9 @@ final class InvariantChecker {
     }
 
     /**
-     * Checks a heartbeat of an agent that has promoted its server. A report with values from before the promotion would make the leader
-     * treat a writable primary as fenced, or as a primary whose commits need no acks and that therefore cannot be replaced.
+     * Checks a heartbeat of an agent that has promoted its server. A report with values from before the promotion would
+     * make the leader treat a writable primary as fenced, or as a primary whose commits need no acks and that therefore
+     * cannot be replaced.
      */
     void checkReportAfterPromotion(SimServer server, MemberReport report) {
         if (server.writable
@@ -1147,8 +1157,8 @@ final class InvariantChecker {
     }
 
     /**
-     * Why the sync set is not what the policy asks for; null if it is. With invariant 4, that puts every acknowledged write of a group that
-     * must survive a site into two sites.
+     * Why the sync set is not what the policy asks for; null if it is. With invariant 4, that puts every acknowledged
+     * write of a group that must survive a site into two sites.
      */
     private static @Nullable String misplacedAcks(Group group, SimGroup servers) {
         List<Member> working = group.replicas().stream()

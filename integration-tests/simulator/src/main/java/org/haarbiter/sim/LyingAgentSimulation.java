@@ -25,8 +25,8 @@ import org.haarbiter.master.core.state.policy.RebuildPolicy;
 
 /**
  * An attacker controls the agent of one replica of a healthy group, and has a join token for that group. Any field of
- * its heartbeats may be false, as may its responses to peer lease requests. Invariant 24: it does not become the primary, has no
- * other member fenced or erased, gets no new name into the group, and changes nothing in another group.
+ * its heartbeats may be false, as may its responses to peer lease requests. Invariant 24: it does not become the
+ * primary, has no other member fenced or erased, gets no new name into the group, and changes nothing in another group.
  */
 final class LyingAgentSimulation {
 

@@ -6,8 +6,8 @@ import org.haarbiter.common.model.report.SwitchoverRequest;
 import org.haarbiter.master.core.state.Group;
 
 /**
- * Stops the server of a primary, or those of all members together, as {@code ha-agent before-stop} does: each after its wait for a
- * switchover. These faults have their own random stream.
+ * Stops the server of a primary, or those of all members together, as {@code ha-agent before-stop} does: each after its
+ * wait for a switchover. These faults have their own random stream.
  */
 final class PlannedStopFaults {
     private static final int IDLE_MILLIS = 1_000;

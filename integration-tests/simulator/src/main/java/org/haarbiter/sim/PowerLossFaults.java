@@ -3,8 +3,9 @@ package org.haarbiter.sim;
 import java.util.List;
 
 /**
- * Cuts the power of a host, of several, or of a whole group. Nothing reports the exit, no connection is closed, and no stop hook runs.
- * Without {@code sync_relay_log=1}, a replica also loses the end of its relay log, which it has acknowledged.
+ * Cuts the power of a host, of several, or of a whole group. Nothing reports the exit, no connection is closed, and no
+ * stop hook runs. Without {@code sync_relay_log=1}, a replica also loses the end of its relay log, which it has
+ * acknowledged.
  */
 final class PowerLossFaults {
     private final World world;

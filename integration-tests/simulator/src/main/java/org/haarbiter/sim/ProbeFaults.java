@@ -6,8 +6,9 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.master.core.state.Group;
 
 /**
- * Makes probe responses late, missing or partial, while the server still replicates and executes commands. Faults start at random times,
- * and when a seal, promotion, fence or drain starts. They have their own random stream, and end when all other faults heal.
+ * Makes probe responses late, missing or partial, while the server still replicates and executes commands. Faults start
+ * at random times, and when a seal, promotion, fence or drain starts. They have their own random stream, and end when
+ * all other faults heal.
  */
 final class ProbeFaults {
     enum Kind {
@@ -17,7 +18,10 @@ final class ProbeFaults {
         STALLED,
         /** A SQL server does not return its replication state in time. */
         PARTIAL,
-        /** The server rejects new connections: a SQL server's responses are partial, and a Redis server rejects the probe's login. */
+        /**
+         * The server rejects new connections: a SQL server's responses are partial, and a Redis server rejects the
+         * probe's login.
+         */
         CONNECTION_LIMIT
     }
 
@@ -96,7 +100,10 @@ final class ProbeFaults {
                 900, 1_500, () -> replica.group.servers.forEach(other -> world.network.heal(primary.name, other.name)));
     }
 
-    /** A switchover to a lagging replica starts while the primary's probes show an old position, which that replica has reached. */
+    /**
+     * A switchover to a lagging replica starts while the primary's probes show an old position, which that replica has
+     * reached.
+     */
     private void stalePrimaryPosition(SimServer replica, SimServer primary) {
         world.eventQueue.log("compound fault: " + primary.name + " commits more than its probes show, and is drained");
         inject(primary, random.millis(500, 2_000));

@@ -10,8 +10,8 @@ import org.haarbiter.master.core.state.MembershipStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Partitions the primaries of groups with automatic rebuilds, so that they diverge, and disturbs the rebuilds that follow. These runs
- * have their own range of seeds, and inject all other faults too.
+ * Partitions the primaries of groups with automatic rebuilds, so that they diverge, and disturbs the rebuilds that
+ * follow. These runs have their own range of seeds, and inject all other faults too.
  */
 final class RebuildFaults {
     static final RebuildLimits LIMITS = new RebuildLimits(1, 10, 500, 2_000);

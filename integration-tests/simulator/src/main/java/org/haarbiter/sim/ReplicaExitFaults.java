@@ -5,8 +5,9 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 
 /**
- * Lets two replicas exit together while commits wait for several acks, one of them after it has fallen behind. With one ack,
- * lets the primary exit with its sync replicas while the asynchronous ones are behind. These faults have their own random stream.
+ * Lets two replicas exit together while commits wait for several acks, one of them after it has fallen behind. With one
+ * ack, lets the primary exit with its sync replicas while the asynchronous ones are behind. These faults have their own
+ * random stream.
  */
 final class ReplicaExitFaults {
     private final World world;

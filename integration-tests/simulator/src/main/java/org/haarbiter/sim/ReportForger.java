@@ -7,7 +7,9 @@ import java.util.List;
 import org.haarbiter.common.model.report.MemberReport;
 import org.jspecify.annotations.Nullable;
 
-/** Falsifies the fields of reports. It finds them by reflection, so that a new field is covered without a change here. */
+/**
+ * Falsifies the fields of reports. It finds them by reflection, so that a new field is covered without a change here.
+ */
 final class ReportForger {
 
     /** The paths of all fields of a report and of the records in it, such as {@code epochs.writableEpoch}. */

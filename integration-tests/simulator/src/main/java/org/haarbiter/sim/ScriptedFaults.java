@@ -22,8 +22,8 @@ import org.haarbiter.master.core.state.policy.SitePolicy;
 import org.haarbiter.master.core.state.policy.Survival;
 
 /**
- * Injects one sequence of faults into a healthy group of the kind that it endangers. Random faults produce these sequences in one seed of
- * thousands, and any change of the simulator moves that seed.
+ * Injects one sequence of faults into a healthy group of the kind that it endangers. Random faults produce these
+ * sequences in one seed of thousands, and any change of the simulator moves that seed.
  */
 final class ScriptedFaults {
     /** A little above the lowest lag limit that the simulator's timing allows. */
@@ -55,19 +55,34 @@ final class ScriptedFaults {
         ADVANCED_REPLICA_APPLIES_SLOWLY(Engines.SQL, Policy.LOSSLESS, 3, Probing.PLAIN),
         /** Of three replicas with two required acks, one falls behind and exits, and an operator fences another. */
         HOLDER_IS_FENCED(Engines.MYSQL, Policy.LOSSLESS, 4, Probing.PLAIN),
-        /** The link of a primary without acks is down for about a lease, while its clients write. A watchdog may then kill its agent, as after a pause of the host. */
+        /**
+         * The link of a primary without acks is down for about a lease, while its clients write. A watchdog may then
+         * kill its agent, as after a pause of the host.
+         */
         LINK_PAUSES(Engines.ANY),
-        /** The process of a primary without acks is paused while its replicas are behind, until just before it would be killed. */
+        /**
+         * The process of a primary without acks is paused while its replicas are behind, until just before it would be
+         * killed.
+         */
         PROCESS_PAUSES(Engines.ANY),
         /** The agent of a primary without acks freezes, and its host is partitioned. */
         AGENT_FREEZES(Engines.SQL),
-        /** A primary without acks is partitioned while late responses are in flight, and an operator replaces it at once. */
+        /**
+         * A primary without acks is partitioned while late responses are in flight, and an operator replaces it at
+         * once.
+         */
         RESPONSES_ARRIVE_LATE(Engines.SQL),
         /** A primary without acks is partitioned during a leader change, and an operator replaces it at once. */
         LEADER_CHANGES(Engines.SQL),
-        /** A candidate is partitioned while it applies its backlog, and finishes after another member has become writable. */
+        /**
+         * A candidate is partitioned while it applies its backlog, and finishes after another member has become
+         * writable.
+         */
         REPLACED_CANDIDATE_CATCHES_UP(Engines.SQL),
-        /** A candidate that lacks acknowledged writes is partitioned until its failover is superseded, and is selected again. */
+        /**
+         * A candidate that lacks acknowledged writes is partitioned until its failover is superseded, and is selected
+         * again.
+         */
         LAGGING_CANDIDATE_RETURNS(Engines.SQL),
         /** The primary exits, and so does the only replica with its last writes before it is sealed. */
         HOLDER_EXITS_BEFORE_SEAL(Engines.SQL, Policy.LOSSLESS, 3, Probing.PLAIN),
@@ -75,19 +90,30 @@ final class ScriptedFaults {
         HOLDER_EXITS_AS_CANDIDATE(Engines.MYSQL, Policy.LOSSLESS, 3, Probing.PLAIN),
         /** All replicas hang, so that they stay connected but receive nothing. */
         REPLICAS_HANG(Engines.MARIADB, Policy.LOSSLESS, 3, Probing.PLAIN),
-        /** A partitioned primary returns with errant transactions, and an operator pauses the group during its rebuild. */
+        /**
+         * A partitioned primary returns with errant transactions, and an operator pauses the group during its rebuild.
+         */
         REBUILD_IS_PAUSED(Engines.MYSQL, Policy.LOSSLESS.withRebuild(RebuildPolicy.AUTOMATIC), 3, Probing.PLAIN),
-        /** A primary that is cut off from its replicas hangs and is selected again. A client retries a commit that the promotion has completed. */
+        /**
+         * A primary that is cut off from its replicas hangs and is selected again. A client retries a commit that the
+         * promotion has completed.
+         */
         WAITING_COMMIT_IS_RETRIED(Engines.MARIADB, Policy.LOSSLESS, 3, Probing.PLAIN),
         /** The data interface of a primary without acks has no carrier for about a lease. */
         CARRIER_PAUSES(Engines.SQL),
-        /** A bounded group's replicas receive nothing while its primary writes on their lease. The primary is then partitioned. */
+        /**
+         * A bounded group's replicas receive nothing while its primary writes on their lease. The primary is then
+         * partitioned.
+         */
         PEER_LEASE_OUTLASTS_LAG_LIMIT(Engines.SQL, BOUNDED, 3, Probing.PLAIN),
         /** A primary without acks exits while the replica that has received the most has applied the least. */
         ADVANCED_ASYNC_REPLICA_APPLIES_SLOWLY(Engines.SQL),
         /** The primary and the only replica with its last writes restart with an unsupported version. */
         HOLDERS_ARE_UPGRADED(Engines.MYSQL, Policy.LOSSLESS, 3, Probing.PLAIN),
-        /** A member that missed a failover alone acknowledges the new primary's last writes. It reports them, and then restarts with an unsupported version. */
+        /**
+         * A member that missed a failover alone acknowledges the new primary's last writes. It reports them, and then
+         * restarts with an unsupported version.
+         */
         OUT_OF_SYNC_HOLDER_IS_UPGRADED(Engines.MYSQL, Policy.LOSSLESS, 4, Probing.PLAIN);
 
         /** The number of scripts that the seeds of {@link SeedRange#SCRIPTED} take in turn. */
@@ -415,7 +441,10 @@ final class ScriptedFaults {
         });
     }
 
-    /** Restarts the server with an unsupported version. An operator reverts that two seconds later, even if the faults have healed by then. */
+    /**
+     * Restarts the server with an unsupported version. An operator reverts that two seconds later, even if the faults
+     * have healed by then.
+     */
     private void upgrade(SimServer server) {
         restart(server);
         server.unsupportedVersion = true;
@@ -433,7 +462,10 @@ final class ScriptedFaults {
         }
     }
 
-    /** Once the switch has ended, a client retries a write that is visible on the primary. That changes no row, and succeeds without an ack. */
+    /**
+     * Once the switch has ended, a client retries a write that is visible on the primary. That changes no row, and
+     * succeeds without an ack.
+     */
     private void retryAfterSwitch(SimServer primary, long write) {
         schedule(10, 20, () -> {
             Group committed = Objects.requireNonNull(world.committed(primary.group));
@@ -446,7 +478,10 @@ final class ScriptedFaults {
         });
     }
 
-    /** Lets only the holder receive the primary's last writes. The primary then exits, and the holder follows at the given step. */
+    /**
+     * Lets only the holder receive the primary's last writes. The primary then exits, and the holder follows at the
+     * given step.
+     */
     private void losePrimaryAndHolder(
             SimServer primary, SimServer holder, SimServer other, Class<? extends Step> step) {
         world.network.cut(primary.name, other.name, false);

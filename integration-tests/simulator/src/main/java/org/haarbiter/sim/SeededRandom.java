@@ -12,7 +12,10 @@ final class SeededRandom {
         state = mix(seed + GAMMA);
     }
 
-    /** Derives a generator. The name is part of its seed: renaming it changes every run, and invalidates the mutants' seeds. */
+    /**
+     * Derives a generator. The name is part of its seed: renaming it changes every run, and invalidates the mutants'
+     * seeds.
+     */
     SeededRandom split(String name) {
         long h = 1_125_899_906_842_597L;
         for (int i = 0; i < name.length(); i++) {

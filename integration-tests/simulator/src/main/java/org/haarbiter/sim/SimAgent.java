@@ -100,7 +100,10 @@ final class SimAgent extends SimAgentProcess {
 
     private String completeInstance = "";
 
-    /** Stored without the delay of a real agent. A crash within that delay can leave a sealed replica stopped until commits need it. */
+    /**
+     * Stored without the delay of a real agent. A crash within that delay can leave a sealed replica stopped until
+     * commits need it.
+     */
     private String replicationMarker = "";
 
     /** The server process that the adoption marker names; set only once the state directory is lost. */

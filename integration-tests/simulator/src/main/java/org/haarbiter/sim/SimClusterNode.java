@@ -14,8 +14,8 @@ import org.haarbiter.common.model.report.ShardStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A Redis Cluster node: its epochs, votes, and the rules for conflicting claims from the Redis Cluster specification. Epochs and roles
- * survive a restart. A primary that is cut off never stops writing, which is the worst case.
+ * A Redis Cluster node: its epochs, votes, and the rules for conflicting claims from the Redis Cluster specification.
+ * Epochs and roles survive a restart. A primary that is cut off never stops writing, which is the worst case.
  *
  * <p>A replica asks for votes after the node timeout.
  */

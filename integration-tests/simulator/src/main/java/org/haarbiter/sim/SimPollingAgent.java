@@ -19,8 +19,8 @@ import org.haarbiter.common.model.report.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the production {@link AgentCore} for an engine whose server is modelled without the timing of its probes. The agent reads the
- * server's state every 20 ms, and a watchdog guards it.
+ * Runs the production {@link AgentCore} for an engine whose server is modelled without the timing of its probes. The
+ * agent reads the server's state every 20 ms, and a watchdog guards it.
  */
 abstract class SimPollingAgent extends SimAgentProcess {
     private static final long TICK_NANOS = 20_000_000;
@@ -56,7 +56,9 @@ abstract class SimPollingAgent extends SimAgentProcess {
     /** The server's state, or its last state if it has exited or hangs. */
     abstract Observation observe();
 
-    /** Does what the engine does for any step but a fence, on a responsive server. Returns the error; null on success. */
+    /**
+     * Does what the engine does for any step but a fence, on a responsive server. Returns the error; null on success.
+     */
     abstract @Nullable String execute(Step step);
 
     /** Makes the server reject writes, and kills it if it does not respond. */

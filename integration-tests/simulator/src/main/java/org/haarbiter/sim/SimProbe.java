@@ -29,7 +29,10 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
     private static final int PROBE_TIMEOUT_MILLIS = 150;
     private static final int BUSY_TIMEOUT_MILLIS = 2_500;
 
-    /** As in the agent, a probe waits until an idle server would count as hung. The extra millisecond covers clock rounding. */
+    /**
+     * As in the agent, a probe waits until an idle server would count as hung. The extra millisecond covers clock
+     * rounding.
+     */
     private static final long TIMEOUT_NANOS = (PROBE_TIMEOUT_MILLIS + 1) * 1_000_000L;
 
     private final SimAgent agent;
@@ -100,8 +103,9 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
     }
 
     /**
-     * Runs one probe, and passes its result on in a later event. Nothing can block in virtual time, so {@link ServerMonitor} is called once to
-     * send the request, and again when the response arrives or the probe times out.
+     * Runs one probe, and passes its result on in a later event. Nothing can block in virtual time, so
+     * {@link ServerMonitor} is called once to send the request, and again when the response arrives or the probe times
+     * out.
      */
     void observe(Consumer<Observation> callback) {
         long startNanos = agent.clock();
@@ -242,7 +246,10 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
                 response.problems());
     }
 
-    /** Takes the server's status, applied position and waiting commits from {@code first}, and the replication state from {@code second}. */
+    /**
+     * Takes the server's status, applied position and waiting commits from {@code first}, and the replication state
+     * from {@code second}.
+     */
     private Observation combine(Observation first, Observation second, boolean complete) {
         return new Observation(
                 first.server(),

@@ -24,7 +24,9 @@ import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.report.ServerStatus;
 import org.jspecify.annotations.Nullable;
 
-/** The agent of a {@link SimSearchCluster}. It imitates {@code ElasticsearchEngine}, and shares its {@link Checkpoints}. */
+/**
+ * The agent of a {@link SimSearchCluster}. It imitates {@code ElasticsearchEngine}, and shares its {@link Checkpoints}.
+ */
 final class SimSearchAgent extends SimPollingAgent {
     final SimSearchCluster cluster;
     private final StreamSimulation simulation;

@@ -7,8 +7,8 @@ import java.util.stream.IntStream;
 import org.haarbiter.common.model.HostPort;
 
 /**
- * An Elasticsearch cluster of one node, with the consumer that applies the stream to it. Its write block and its data survive a restart,
- * after which its aliases reject writes.
+ * An Elasticsearch cluster of one node, with the consumer that applies the stream to it. Its write block and its data
+ * survive a restart, after which its aliases reject writes.
  */
 final class SimSearchCluster extends SimProcess {
     /** The consumer's documents in the checkpoint index, with an offset for each partition. */

@@ -169,7 +169,10 @@ final class SimServer extends SimProcess {
 
     private boolean semiSync;
 
-    /** True once an operator has toggled the acks of this server. An asynchronous replica then acts like a client outside the group. */
+    /**
+     * True once an operator has toggled the acks of this server. An asynchronous replica then acts like a client
+     * outside the group.
+     */
     boolean acksTampered;
 
     private @Nullable HostPort source;
@@ -241,15 +244,24 @@ final class SimServer extends SimProcess {
 
     /** True with {@code sync_relay_log=1}. */
     private final boolean syncsRelayLog;
-    /** The transactions that were in the relay log at the last seal. No guarantee relies on the flushes in the background. */
+    /**
+     * The transactions that were in the relay log at the last seal. No guarantee relies on the flushes in the
+     * background.
+     */
     private Set<Long> flushed = Set.of();
     /** See {@link Observation#relayLogGeneration}. */
     int relayLogGeneration;
 
-    /** True in offline mode, which disconnects clients and replicas. MariaDB enters it only if a fence finds waiting commits. */
+    /**
+     * True in offline mode, which disconnects clients and replicas. MariaDB enters it only if a fence finds waiting
+     * commits.
+     */
     private boolean offline;
 
-    /** True if the source has reported that its history and this server's have diverged. An operator sees that as a replication error. */
+    /**
+     * True if the source has reported that its history and this server's have diverged. An operator sees that as a
+     * replication error.
+     */
     boolean diverged;
 
     /** True while the server is being rebuilt from a donor. Models the rebuild marker on the agent's disk. */
@@ -260,7 +272,9 @@ final class SimServer extends SimProcess {
     /** True if the applier has stopped with an error: the server still receives, but applies nothing more. */
     boolean brokenApplier;
 
-    /** True while the server has a version whose position its agent cannot read. Changes only while the server is down. */
+    /**
+     * True while the server has a version whose position its agent cannot read. Changes only while the server is down.
+     */
     boolean unsupportedVersion;
 
     /** The threads that an operator has stopped, and that neither the agent nor a restart has started since. */
@@ -349,7 +363,10 @@ final class SimServer extends SimProcess {
         return "0-" + origin(transaction) + "-" + sequence(transaction);
     }
 
-    /** Creates a transaction of this server. It differs from every earlier one, even if a loss of data has freed its GTID. */
+    /**
+     * Creates a transaction of this server. It differs from every earlier one, even if a loss of data has freed its
+     * GTID.
+     */
     private long newTransaction(int sequence) {
         long gtid = ((long) number << ORIGIN_SHIFT) | sequence;
         if (!issued.get(sequence)) {
@@ -526,7 +543,10 @@ final class SimServer extends SimProcess {
         }
     }
 
-    /** Removes the newest transactions of a stopped server's relay log, as a power loss does without {@code sync_relay_log=1}. */
+    /**
+     * Removes the newest transactions of a stopped server's relay log, as a power loss does without
+     * {@code sync_relay_log=1}.
+     */
     List<Long> loseUnsyncedWrites(int count) {
         List<Long> lost = new ArrayList<>();
         if (syncsRelayLog) {
@@ -1403,7 +1423,9 @@ final class SimServer extends SimProcess {
         restored = false;
     }
 
-    /** Begins a new history if the server is being promoted. A server that was primary all the time keeps its history. */
+    /**
+     * Begins a new history if the server is being promoted. A server that was primary all the time keeps its history.
+     */
     private void beginHistory() {
         if (!master) {
             previousHistory = history;
@@ -1487,7 +1509,9 @@ final class SimServer extends SimProcess {
         }
     }
 
-    /** Changes semi-sync externally. Kind 0 toggles the replica's acks, 1 disables the wait, 2 requires one more ack. */
+    /**
+     * Changes semi-sync externally. Kind 0 toggles the replica's acks, 1 disables the wait, 2 requires one more ack.
+     */
     void tamper(int kind) {
         if (!isResponsive() || group.world.config.unattended()) {
             return;
@@ -1591,7 +1615,10 @@ final class SimServer extends SimProcess {
         return text.toString();
     }
 
-    /** The source, if the agent's connectivity check would fail. Only in seeds with {@link FaultInjector#isolatePrimary}. */
+    /**
+     * The source, if the agent's connectivity check would fail. Only in seeds with
+     * {@link FaultInjector#isolatePrimary}.
+     */
     private SortedMap<String, ConnectivityFailure> connectivityFailures() {
         SimServer from = group.world.checksConnectivity ? group.serverAt(source) : null;
         return from != null && (network.isCut(name, from.name) || network.isCut(from.name, name))

@@ -29,7 +29,10 @@ import org.jspecify.annotations.Nullable;
 
 /** One simulation run from one seed. It injects faults, then heals them all and checks that every group recovers. */
 public final class Simulation {
-    /** Faults that only some seeds inject. A fixed pattern lets a run select those seeds with {@code --from} and {@code --step}. */
+    /**
+     * Faults that only some seeds inject. A fixed pattern lets a run select those seeds with {@code --from} and
+     * {@code --step}.
+     */
     enum ExtraFaults {
         /** {@link MasterRestoreFaults}. */
         RESTORED_MASTERS(3, 10),
@@ -393,7 +396,10 @@ public final class Simulation {
                         + ", " + last.report().data()));
     }
 
-    /** Cuts off a healthy group's primary and a minority of the masters, or a site, and never heals that. Writes must resume. */
+    /**
+     * Cuts off a healthy group's primary and a minority of the masters, or a site, and never heals that. Writes must
+     * resume.
+     */
     private static void surviveLastingFaults(World world, SeededRandom random) {
         world.runFor(GRACE_PERIOD);
         SimGroup group = world.groups.get(random.nextInt(world.groups.size()));
@@ -525,8 +531,8 @@ public final class Simulation {
     private static final Pattern REMEDY = Pattern.compile("hactl promote \\S+ (\\S+) --accept-data-loss");
 
     /**
-     * Restarted masters cannot tell a writable server that has missed the adoption from one that was released after their backup. They ask
-     * the operator to make it read-only.
+     * Restarted masters cannot tell a writable server that has missed the adoption from one that was released after
+     * their backup. They ask the operator to make it read-only.
      */
     private static void restartUnmanagedWriters(World world, SimGroup group) {
         for (SimAgent agent : group.agents) {

@@ -7,7 +7,10 @@ import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 
-/** Backups that stop replication, and start only what is still stopped when they end. These faults have their own random stream. */
+/**
+ * Backups that stop replication, and start only what is still stopped when they end. These faults have their own random
+ * stream.
+ */
 final class StoppedReplicaFaults {
     static final String STOP_UNDONE = "26 an operator's stop lasts";
 
@@ -38,7 +41,10 @@ final class StoppedReplicaFaults {
         });
     }
 
-    /** Stops the replicas of a healthy group for good, one after another. Writes must continue, and no replica's data may change needlessly. */
+    /**
+     * Stops the replicas of a healthy group for good, one after another. Writes must continue, and no replica's data
+     * may change needlessly.
+     */
     void abandonBackups() {
         world.runFor(SETTLE_NANOS);
         SimGroup group = world.groups.get(0);

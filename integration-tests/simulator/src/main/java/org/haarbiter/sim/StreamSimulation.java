@@ -8,8 +8,8 @@ import java.util.TreeMap;
 import org.haarbiter.common.api.AdminCommand;
 
 /**
- * Simulates a lossless group of two or three Elasticsearch clusters without an operator's help. Clients publish each write to the stream,
- * and then send it to every cluster. After random faults, writes must resume.
+ * Simulates a lossless group of two or three Elasticsearch clusters without an operator's help. Clients publish each
+ * write to the stream, and then send it to every cluster. After random faults, writes must resume.
  */
 final class StreamSimulation {
     static final String GROUP = "search";

@@ -9,8 +9,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * What the lossless proof assumes of a server. The same tests run on each supported real server and on {@link SimServer}, so that the
- * simulator cannot share a wrong belief with the rules. {@code docs/contributing/models.md} lists the assumptions.
+ * What the lossless proof assumes of a server. The same tests run on each supported real server and on
+ * {@link SimServer}, so that the simulator cannot share a wrong belief with the rules.
+ * {@code docs/contributing/models.md} lists the assumptions.
  */
 public abstract class AssumptionContract {
     protected static final int PRIMARY = 0;
@@ -137,7 +138,9 @@ public abstract class AssumptionContract {
         assertThat(covers(before, servers.probe(PRIMARY).applied())).isEqualTo(isMysql());
     }
 
-    /** A commit barrier is one probe of the primary. A commit that ends during the probe must be in one of its two sets. */
+    /**
+     * A commit barrier is one probe of the primary. A commit that ends during the probe must be in one of its two sets.
+     */
     @Test
     void probeOfPrimaryIncludesEverythingThatReplicaHad() throws Exception {
         servers.follow(FIRST, true);

@@ -12,7 +12,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Injects a fault while a release ends the primary's lease. There must never be two writers, and exactly one in the end. */
+/**
+ * Injects a fault while a release ends the primary's lease. There must never be two writers, and exactly one in the
+ * end.
+ */
 @Tag("ci")
 class ReleaseTest {
 

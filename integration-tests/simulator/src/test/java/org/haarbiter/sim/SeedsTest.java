@@ -11,7 +11,10 @@ import org.junit.jupiter.params.provider.EnumSource;
 @Tag("gate")
 @Tag("ci")
 class SeedsTest {
-    /** The gate asks for 50, the fewest that cover every range, and the suite unit for 400. The nightly workflow runs new ones. */
+    /**
+     * The gate asks for 50, the fewest that cover every range, and the suite unit for 400. The nightly workflow runs
+     * new ones.
+     */
     private static final int SEEDS = Integer.getInteger("seeds", 200);
 
     @ParameterizedTest

@@ -36,8 +36,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * No message of the programs shows the name of a Java exception: they use {@code ErrorText.of}. The sources are only parsed, which is
- * fast, so an exception is recognized by its declaration. The readers of {@code ha-client}'s messages are Java developers.
+ * No message of the programs shows the name of a Java exception: they use {@code ErrorText.of}. The sources are only
+ * parsed, which is fast, so an exception is recognized by its declaration. The readers of {@code ha-client}'s messages
+ * are Java developers.
  */
 class ErrorMessagesTest {
     private static final List<String> MODULES = List.of(

@@ -262,8 +262,8 @@ class LayersTest {
             .mayNotAccessAnyLayer();
 
     /**
-     * A failover can be understood without endpoint groups, reports, enrollment and the change history. Their log entries
-     * and the change history must stay in {@code state}, so they are selected by name.
+     * A failover can be understood without endpoint groups, reports, enrollment and the change history. Their log
+     * entries and the change history must stay in {@code state}, so they are selected by name.
      */
     @ArchTest
     static final ArchRule RULES_DO_NOT_DEPEND_ON_OTHER_FEATURES = noClasses()

@@ -280,7 +280,10 @@ final class MemoryArbiter implements AutoCloseable {
         return null;
     }
 
-    /** With TLS, an agent that starts too slowly for the automatic adoption waits for an admin. Returns true once none does. */
+    /**
+     * With TLS, an agent that starts too slowly for the automatic adoption waits for an admin. Returns true once none
+     * does.
+     */
     private boolean acceptLateMembers(Group group) {
         List<String> late = agents.keySet().stream()
                 .filter(name -> group.name().equals(groupsByMember.get(name))

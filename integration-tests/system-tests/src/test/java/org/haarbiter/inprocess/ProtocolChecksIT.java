@@ -36,7 +36,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The samples in conf/endpoints, set with {@code hactl}, against real servers that are healthy, frozen and without a quorum. */
+/**
+ * The samples in conf/endpoints, set with {@code hactl}, against real servers that are healthy, frozen and without a
+ * quorum.
+ */
 @Tag("components")
 class ProtocolChecksIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(5);

@@ -56,7 +56,10 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code hactl config} and {@code hactl user} on three masters that {@code init} and {@code join} set up, and that run in this JVM. */
+/**
+ * {@code hactl config} and {@code hactl user} on three masters that {@code init} and {@code join} set up, and that run
+ * in this JVM.
+ */
 @Tag("masters")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)

@@ -14,7 +14,10 @@ public final class CpuQuota implements AutoCloseable {
     private final Path original;
     private final Path group;
 
-    /** Creates an empty group whose processes together may run for {@code quota} in each {@code period} of at most one second. */
+    /**
+     * Creates an empty group whose processes together may run for {@code quota} in each {@code period} of at most one
+     * second.
+     */
     public CpuQuota(Duration quota, Duration period) throws IOException {
         boolean unified = Files.exists(ROOT.resolve("cgroup.controllers"));
         Path hierarchy = unified ? ROOT : ROOT.resolve("cpu");

@@ -11,7 +11,10 @@ import java.nio.file.Path;
 import java.util.stream.Stream;
 import org.haarbiter.testkit.VirtualNetwork;
 
-/** Skips tests that need root, with a reason that {@code scripts/test.sh} accepts only if the privilege is really missing. */
+/**
+ * Skips tests that need root, with a reason that {@code scripts/test.sh} accepts only if the privilege is really
+ * missing.
+ */
 public final class RootPrivileges {
     private static final int CAP_NET_ADMIN = 12;
     private static final int CAP_SYS_ADMIN = 21;
@@ -58,7 +61,10 @@ public final class RootPrivileges {
         assumeTrue(canMount(), "needs CAP_SYS_ADMIN, to " + purpose);
     }
 
-    /** Skips the calling test without root or CAP_SYS_ADMIN, and fails it if network namespaces cannot be created despite them. */
+    /**
+     * Skips the calling test without root or CAP_SYS_ADMIN, and fails it if network namespaces cannot be created
+     * despite them.
+     */
     public static void assumeNetworkNamespaces() {
         assumeMounts("create network namespaces");
         assertThat(VirtualNetwork.unavailableReason())

@@ -16,8 +16,8 @@ import org.junit.jupiter.api.extension.TestWatcher;
 import org.junit.jupiter.api.function.Executable;
 
 /**
- * The work directory and the processes that the ordered tests of one class share. After the last test it closes the resources in reverse
- * order, and deletes the directory unless anything failed. Register it in a static field.
+ * The work directory and the processes that the ordered tests of one class share. After the last test it closes the
+ * resources in reverse order, and deletes the directory unless anything failed. Register it in a static field.
  */
 public final class SharedResources implements BeforeAllCallback, TestWatcher, AfterAllCallback {
     private final String name;

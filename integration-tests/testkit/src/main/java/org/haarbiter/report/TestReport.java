@@ -26,8 +26,9 @@ import org.w3c.dom.NodeList;
 import org.xml.sax.SAXException;
 
 /**
- * Summarizes a run of {@code scripts/test.sh} from the XML reports of Surefire and Failsafe and from Maven's log: the slowest classes, the
- * skipped tests, the failures and the totals. The script runs this source file without a build, so it may use only the JDK.
+ * Summarizes a run of {@code scripts/test.sh} from the XML reports of Surefire and Failsafe and from Maven's log: the
+ * slowest classes, the skipped tests, the failures and the totals. The script runs this source file without a build, so
+ * it may use only the JDK.
  */
 public final class TestReport {
     /** The suite of all classes named {@code *Test}. Every other suite is a tag of classes named {@code *IT}. */
@@ -71,7 +72,9 @@ public final class TestReport {
         /** Installs MySQL 8.0, MySQL 8.4 and Consul. */
         MICROMAMBA("micromamba"),
         CONTAINER_ENGINE("a container engine"),
-        /** A race inside a server, which a test can provoke but not force. Only the test can tell whether it occurred. */
+        /**
+         * A race inside a server, which a test can provoke but not force. Only the test can tell whether it occurred.
+         */
         SERVER_RACE("a race in the server");
 
         private static final int NET_ADMIN_BIT = 12;
@@ -153,8 +156,9 @@ public final class TestReport {
      * Reads the reports of a run.
      *
      * @param home the checkout
-     * @param selection the jobs: suites, or parts such as {@code gate/unit}. The logs and reports of each are below {@code target/tests/NAME},
-     *     where each line of a file named {@code errors} fails the run, and {@code seconds} has the wall and CPU time
+     * @param selection the jobs: suites, or parts such as {@code gate/unit}. The logs and reports of each are below
+     *     {@code target/tests/NAME}, where each line of a file named {@code errors} fails the run, and {@code seconds}
+     *     has the wall and CPU time
      * @param missing the prerequisites that this machine lacks
      */
     TestReport(Path home, List<String> selection, Set<Prerequisite> missing) throws IOException {
@@ -270,8 +274,9 @@ public final class TestReport {
     }
 
     /**
-     * The qualified names of the selected test classes, according to their sources, because Maven silently omits a class whose tags do
-     * not match. Records an error for each class, selected or not, that is not in exactly one suite.
+     * The qualified names of the selected test classes, according to their sources, because Maven silently omits a
+     * class whose tags do not match. Records an error for each class, selected or not, that is not in exactly one
+     * suite.
      */
     private Set<String> expectedClasses(Path home, List<String> selection) throws IOException {
         Map<String, String> sources = new TreeMap<>();

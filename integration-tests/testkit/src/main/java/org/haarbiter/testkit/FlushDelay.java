@@ -12,11 +12,14 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Adds a fixed time to each {@code fsync}, {@code fdatasync} and {@code msync} of a process and its descendants, so that
- * files in memory commit like files on a disk. Writes to a file opened with {@code O_SYNC} are not delayed. Thread-safe.
+ * Adds a fixed time to each {@code fsync}, {@code fdatasync} and {@code msync} of a process and its descendants, so
+ * that files in memory commit like files on a disk. Writes to a file opened with {@code O_SYNC} are not delayed.
+ * Thread-safe.
  */
 public final class FlushDelay {
-    /** The delay of every {@link ChildProcess}: {@code HA_FLUSH_MILLIS}, which the scripts' {@code --flush-millis} sets. */
+    /**
+     * The delay of every {@link ChildProcess}: {@code HA_FLUSH_MILLIS}, which the scripts' {@code --flush-millis} sets.
+     */
     public static final FlushDelay CONFIGURED = new FlushDelay(System.getenv().getOrDefault("HA_FLUSH_MILLIS", "0"));
 
     private final BigDecimal millis;

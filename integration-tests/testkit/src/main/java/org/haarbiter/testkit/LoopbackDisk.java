@@ -12,8 +12,8 @@ import java.nio.file.StandardCopyOption;
 import java.util.List;
 
 /**
- * An ext4 loopback file system mounted at a directory, for injecting full, failed, hung and slow disks and
- * power losses. The directory's contents are copied to the disk on mount and copied back on close. Requires root and loop
+ * An ext4 loopback file system mounted at a directory, for injecting full, failed, hung and slow disks and power
+ * losses. The directory's contents are copied to the disk on mount and copied back on close. Requires root and loop
  * devices. Not thread-safe.
  */
 public final class LoopbackDisk implements AutoCloseable {
@@ -158,7 +158,10 @@ public final class LoopbackDisk implements AutoCloseable {
         }
     }
 
-    /** Makes the file system reject all writes for good, as ext4 does after an I/O error. Its contents are lost on close. */
+    /**
+     * Makes the file system reject all writes for good, as ext4 does after an I/O error. Its contents are lost on
+     * close.
+     */
     public void fail() throws IOException {
         failed = true;
         Shell.run(List.of("mount", "-o", "remount,abort", directory.toString()), "");

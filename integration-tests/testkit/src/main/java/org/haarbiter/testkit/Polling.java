@@ -8,9 +8,9 @@ import org.awaitility.core.ConditionTimeoutException;
 import org.awaitility.pollinterval.PollInterval;
 
 /**
- * Awaitility, configured for the testkit and the system tests. Conditions run on the calling thread, because most fixtures are not
- * thread-safe and a thread may have entered a network namespace. The first poll is immediate. An exception from a condition ends the wait
- * and propagates unchanged, even a checked one.
+ * Awaitility, configured for the testkit and the system tests. Conditions run on the calling thread, because most
+ * fixtures are not thread-safe and a thread may have entered a network namespace. The first poll is immediate. An
+ * exception from a condition ends the wait and propagates unchanged, even a checked one.
  */
 public final class Polling {
     private static final Duration INTERVAL = Duration.ofMillis(10);
@@ -18,8 +18,8 @@ public final class Polling {
     private Polling() {}
 
     /**
-     * An interval that grows by 1 ms with each poll, up to 50 ms, for conditions that query a server. A short wait stays short, and a long
-     * one leaves the CPU to the servers.
+     * An interval that grows by 1 ms with each poll, up to 50 ms, for conditions that query a server. A short wait
+     * stays short, and a long one leaves the CPU to the servers.
      */
     public static PollInterval backOff() {
         return (polls, previous) -> Duration.ofMillis(Math.min(polls, 50));

@@ -250,7 +250,10 @@ public final class VirtualNetwork implements AutoCloseable {
         Shell.run(List.of("sh"), script.toString());
     }
 
-    /** Gives hosts other addresses in 127.77.0.0/24, by name, and clears all ARP caches. {@link Node#address} keeps the first one. */
+    /**
+     * Gives hosts other addresses in 127.77.0.0/24, by name, and clears all ARP caches. {@link Node#address} keeps the
+     * first one.
+     */
     public void renumber(Map<String, String> addresses) throws IOException {
         StringBuilder script = new StringBuilder("set -e\n");
         addresses.forEach((name, address) -> {
@@ -295,7 +298,10 @@ public final class VirtualNetwork implements AutoCloseable {
         cutAll(List.of(host));
     }
 
-    /** Takes the carrier from the host's interface until the result is closed. Only {@code manager} still reaches it, over a link of their own. */
+    /**
+     * Takes the carrier from the host's interface until the result is closed. Only {@code manager} still reaches it,
+     * over a link of their own.
+     */
     public Closeable unplug(Node host, Node manager) throws IOException {
         StringBuilder script = new StringBuilder("set -e\n");
         appendLine(script, ip, "-n", host.namespace, "link add mgmt type veth peer name mgmt netns", manager.namespace);
@@ -359,8 +365,9 @@ public final class VirtualNetwork implements AutoCloseable {
     }
 
     /**
-     * Drops a percentage (1 to 100) of the packets from the senders to the receivers until the result is closed. Unlike the other faults,
-     * it can overlap with any other and end on its own; {@link #heal} and {@link #healAll} do not end it.
+     * Drops a percentage (1 to 100) of the packets from the senders to the receivers until the result is closed. Unlike
+     * the other faults, it can overlap with any other and end on its own; {@link #heal} and {@link #healAll} do not end
+     * it.
      *
      * @param bothWays true to drop the packets in the opposite direction too
      */
@@ -422,8 +429,9 @@ public final class VirtualNetwork implements AutoCloseable {
     }
 
     /**
-     * Delays the traffic between any two of these sites by the given time each way, until the network is closed. Other hosts count as part of the
-     * first site. Afterwards hosts can be {@linkplain #cutAll cut off}, but not partitioned from particular others.
+     * Delays the traffic between any two of these sites by the given time each way, until the network is closed. Other
+     * hosts count as part of the first site. Afterwards hosts can be {@linkplain #cutAll cut off}, but not partitioned
+     * from particular others.
      */
     public synchronized void delayBetween(List<List<Node>> sites, Duration delay) throws IOException {
         requireOneBridge();
@@ -451,7 +459,10 @@ public final class VirtualNetwork implements AutoCloseable {
         Shell.run(List.of(ip, "-n", switchNamespace, "-batch", "-"), moves.toString());
     }
 
-    /** Adds a port for the link to another site, and returns its far end. Isolated ports forward nothing to each other, which prevents loops. */
+    /**
+     * Adds a port for the link to another site, and returns its far end. Isolated ports forward nothing to each other,
+     * which prevents loops.
+     */
     private String addTrunk(StringBuilder script, String bridge, String name) {
         appendLine(
                 script,

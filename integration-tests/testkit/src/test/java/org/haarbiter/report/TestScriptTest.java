@@ -14,7 +14,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs {@code scripts/test.sh} with the real {@code suites.txt}, and with stubs for Maven, the report and the servers. */
+/**
+ * Runs {@code scripts/test.sh} with the real {@code suites.txt}, and with stubs for Maven, the report and the servers.
+ */
 @Tag("ci")
 class TestScriptTest {
     private static final String SUITES = "--resume --suite unit --suite tutorials --suite failover";

@@ -103,7 +103,10 @@ public final class MemberServer implements AutoCloseable {
     private static final String JSON = "application/json";
     private static final String SOURCE = "Source";
 
-    /** The routes for load balancers and operators, which have no rate limit. Only those that name the callers need a token. */
+    /**
+     * The routes for load balancers and operators, which have no rate limit. Only those that name the callers need a
+     * token.
+     */
     static final Set<String> STATUS_ROUTES =
             Set.of("GET metrics/1", "GET livez/1", "GET readyz/1", "GET traffic/1", "GET openapi.json/1");
 
@@ -206,7 +209,9 @@ public final class MemberServer implements AutoCloseable {
         return settings.listen();
     }
 
-    /** Applies the callers, rate limits and log settings of the file. If it is invalid, logs why and changes nothing. */
+    /**
+     * Applies the callers, rate limits and log settings of the file. If it is invalid, logs why and changes nothing.
+     */
     public void reload(Path file) {
         try {
             MemberSettings changed = MemberSettings.read(file);
@@ -412,7 +417,9 @@ public final class MemberServer implements AutoCloseable {
         }
     }
 
-    /** The member and account of a request. They are decoded, so that another URL encoding does not evade their limit. */
+    /**
+     * The member and account of a request. They are decoded, so that another URL encoding does not evade their limit.
+     */
     private static List<?> subjects(List<String> path, String route) throws RejectedException {
         return switch (route) {
             case "GET members/2" -> List.of(parseId(path.get(1)));
@@ -423,7 +430,9 @@ public final class MemberServer implements AutoCloseable {
         };
     }
 
-    /** The request's idempotency key in the scope of its caller. Clients without a token may name a scope of their own. */
+    /**
+     * The request's idempotency key in the scope of its caller. Clients without a token may name a scope of their own.
+     */
     private static String scopedKey(Request request, String caller) throws RejectedException {
         // No configured name contains a space, so an anonymous client cannot enter an authenticated caller's scope.
         String scope = caller.equals(TrafficRules.ANONYMOUS)

@@ -12,8 +12,8 @@ import org.haarbiter.member.core.ShardException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects that this instance is cut off from its data. An unavailable group affects every instance alike, so it must not
- * make any of them unready: clients would lose the other groups and the caches too. Only one thread may call
+ * Detects that this instance is cut off from its data. An unavailable group affects every instance alike, so it must
+ * not make any of them unready: clients would lose the other groups and the caches too. Only one thread may call
  * {@link #probe}; the other methods are thread-safe and do not block.
  */
 final class ReadinessProbe {

@@ -89,8 +89,8 @@ public final class Bindings {
         Decision bind(long member, Account account, String token) throws ShardException;
 
         /**
-         * Member's shard: returns the token's result. If there is none, stores {@link Result#BOUND} if the member already
-         * has the account, and otherwise a rejection.
+         * Member's shard: returns the token's result. If there is none, stores {@link Result#BOUND} if the member
+         * already has the account, and otherwise a rejection.
          */
         BindResponse decideWithoutReservation(long member, Account account, String token) throws ShardException;
 
@@ -167,8 +167,8 @@ public final class Bindings {
     }
 
     /**
-     * Like {@link #settle(Account)}, but leaves a confirmed owner alone. A migration writes the owner before the member,
-     * so releasing it in between would let a second member bind the account.
+     * Like {@link #settle(Account)}, but leaves a confirmed owner alone. A migration writes the owner before the
+     * member, so releasing it in between would let a second member bind the account.
      */
     public void settleReservation(Account account) throws ShardException {
         Owner owner = steps.owner(account);

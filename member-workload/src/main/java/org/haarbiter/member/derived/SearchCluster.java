@@ -83,7 +83,8 @@ public final class SearchCluster implements WatermarkStore {
     /**
      * Creates the cluster's client without connecting.
      *
-     * @param index the target index, or an alias. Documents then go directly to its newest index, whether clients may write or not
+     * @param index the target index, or an alias. Documents then go directly to its newest index, whether clients may
+     *     write or not
      */
     public SearchCluster(String index, MemberSettings.Cluster settings) {
         this.index = index;
@@ -206,7 +207,10 @@ public final class SearchCluster implements WatermarkStore {
         }
     }
 
-    /** The indices behind {@link #index}, oldest first. An alias is resolved for each batch, since clients follow a rollover at once. */
+    /**
+     * The indices behind {@link #index}, oldest first. An alias is resolved for each batch, since clients follow a
+     * rollover at once.
+     */
     private List<String> resolveIndices() throws DerivedStoreException {
         List<String> indices = new ArrayList<>();
         if (!isConcreteIndex) {

@@ -36,7 +36,9 @@ final class AuditBatch {
         this.cursor = cursor;
     }
 
-    /** Runs a check of this many rows, or counts them as skipped if the dependency fails or has failed in this batch. */
+    /**
+     * Runs a check of this many rows, or counts them as skipped if the dependency fails or has failed in this batch.
+     */
     void attempt(String dependency, int rowCount, Check check) {
         if (failures.containsKey(dependency)) {
             skippedRows += rowCount;

@@ -22,8 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Starts each shard's audit pass when it is due, and runs this instance's {@link AuditWorker}. The job that starts passes
- * runs on one instance at a time. It is scheduled in two groups, so that it does not depend on either.
+ * Starts each shard's audit pass when it is due, and runs this instance's {@link AuditWorker}. The job that starts
+ * passes runs on one instance at a time. It is scheduled in two groups, so that it does not depend on either.
  */
 public final class AuditScheduler implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AuditScheduler.class);

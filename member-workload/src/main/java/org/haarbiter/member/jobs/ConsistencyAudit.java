@@ -36,10 +36,15 @@ public final class ConsistencyAudit {
     /** The number of members read per batch; this many fit into one search cluster response. */
     private static final int MEMBER_PAGE_SIZE = 200;
 
-    /** The time between two checks. By then a request has ended, or the service has finished the work that the request began. */
+    /**
+     * The time between two checks. By then a request has ended, or the service has finished the work that the request
+     * began.
+     */
     public static final int RECHECK_DELAY_SECONDS = 15;
 
-    /** The maximum number of rows in a batch. With a thousand shards, one query of another shard then covers 20 rows. */
+    /**
+     * The maximum number of rows in a batch. With a thousand shards, one query of another shard then covers 20 rows.
+     */
     static final int MAX_BATCH_ROWS = 20_000;
 
     /** The age at which a reservation is reported. The service normally resolves one within seconds. */
@@ -232,8 +237,8 @@ public final class ConsistencyAudit {
     }
 
     /**
-     * Returns the current findings of all shards, up to about {@value #MAX_FINDINGS}. Not throttled. A request in progress
-     * can look inconsistent, so check whether a finding {@link #persists(Finding) persists}.
+     * Returns the current findings of all shards, up to about {@value #MAX_FINDINGS}. Not throttled. A request in
+     * progress can look inconsistent, so check whether a finding {@link #persists(Finding) persists}.
      */
     public List<Finding> run() throws ShardException {
         List<Finding> findings = new ArrayList<>();

@@ -88,7 +88,9 @@ final class LegacyScanner {
         return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
     }
 
-    /** Either database may have members that the other lacks, so the page ends where the first of them has filled it. */
+    /**
+     * Either database may have members that the other lacks, so the page ends where the first of them has filled it.
+     */
     private ScanProgress scanPageInReverse(MigrationState state, ScanProgress from)
             throws ShardException, InterruptedException {
         long startNanos = System.nanoTime();

@@ -21,8 +21,8 @@ final class MemberComparator {
     }
 
     /**
-     * Those of the IDs for which the shards have another version, other accounts or other owners than expected. A change
-     * that is still in the log looks the same; see {@link #confirmDifferences}.
+     * Those of the IDs for which the shards have another version, other accounts or other owners than expected. A
+     * change that is still in the log looks the same; see {@link #confirmDifferences}.
      */
     List<Long> mismatches(Collection<Long> ids, List<MemberProfile> expected) throws ShardException {
         Map<Long, MemberProfile> legacy = byId(expected);
@@ -51,8 +51,8 @@ final class MemberComparator {
     }
 
     /**
-     * The members that differ after the log is drained, when their versions must be equal. A member that changes meanwhile
-     * is skipped, because mirroring that change rewrites all of it.
+     * The members that differ after the log is drained, when their versions must be equal. A member that changes
+     * meanwhile is skipped, because mirroring that change rewrites all of it.
      */
     List<MigrationFinding> confirmDifferences(MigrationState state, Collection<Long> suspects) throws ShardException {
         if (suspects.isEmpty()) {

@@ -18,8 +18,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves reads during a migration. A shifted read also reads the legacy database, and uses the shards' result only if it
- * is the same, so a client never sees the mirror's lag. Thread-safe.
+ * Serves reads during a migration. A shifted read also reads the legacy database, and uses the shards' result only if
+ * it is the same, so a client never sees the mirror's lag. Thread-safe.
  */
 final class MigrationReader implements MemberReader {
     private static final Logger LOG = LoggerFactory.getLogger(MigrationReader.class);

@@ -19,9 +19,9 @@ import org.haarbiter.member.settings.TrafficRules.Caller;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Admits or rejects requests by the {@link TrafficRules}. A request is counted only after it has passed every rule, so a
- * rejection consumes no budget. This class therefore uses Alibaba Sentinel's sliding windows directly: Sentinel's slot
- * chain takes a hot parameter's token before it checks the other rules. Thread-safe.
+ * Admits or rejects requests by the {@link TrafficRules}. A request is counted only after it has passed every rule, so
+ * a rejection consumes no budget. This class therefore uses Alibaba Sentinel's sliding windows directly: Sentinel's
+ * slot chain takes a hot parameter's token before it checks the other rules. Thread-safe.
  */
 public final class RateLimits {
     private static final Counter REJECTED = Counter.build(

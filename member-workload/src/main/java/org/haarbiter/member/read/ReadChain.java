@@ -36,7 +36,9 @@ public final class ReadChain implements MemberReader, AutoCloseable {
             .register();
     private static final List<Source> LOCAL_SOURCES = List.of(Source.CACHE, Source.REPLICA);
 
-    /** A source that was further behind when an outage began has a fault of its own, so it is not used in the outage. */
+    /**
+     * A source that was further behind when an outage began has a fault of its own, so it is not used in the outage.
+     */
     private static final long MAX_LAG_BEFORE_OUTAGE_MILLIS = 30_000;
 
     /** Bounds the request threads that wait for a source whose breaker is open. */

@@ -7,7 +7,8 @@ import org.haarbiter.member.core.ShardException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The queries of the {@link ReadChain}. With {@code lastResort}, a source is read even if its breaker is open. Thread-safe.
+ * The queries of the {@link ReadChain}. With {@code lastResort}, a source is read even if its breaker is open.
+ * Thread-safe.
  */
 interface ReadSources extends AutoCloseable {
     /** Reads from the cache, a replica or search; null if that is not configured, unavailable or lacks the member. */

@@ -55,7 +55,8 @@ public record MemberSettings(
     /**
      * How the service connects to the groups.
      *
-     * @param masters the masters' Sentinel listeners, which announce the primaries; empty to find these only by their names
+     * @param masters the masters' Sentinel listeners, which announce the primaries; empty to find these only by their
+     *     names
      * @param masterSecurity for those listeners
      * @param dns the DNS servers for the groups' names; empty for the system resolver
      * @param credentials the account used on all groups
@@ -83,7 +84,8 @@ public record MemberSettings(
      * @param site this service's site; empty if there are no caches
      * @param caches the caches, by site; may be empty
      * @param search null if there are no search clusters
-     * @param streams the streams, each of which carries every change; empty if the service updates the derived stores directly
+     * @param streams the streams, each of which carries every change; empty if the service updates the derived stores
+     *     directly
      */
     public record DerivedTargets(
             String site,

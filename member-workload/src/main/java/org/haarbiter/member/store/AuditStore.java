@@ -170,7 +170,10 @@ public final class AuditStore {
         }
     }
 
-    /** The next page of accounts after this one, with their former members of the last {@value #FORMER_RETENTION_DAYS} days. */
+    /**
+     * The next page of accounts after this one, with their former members of the last {@value #FORMER_RETENTION_DAYS}
+     * days.
+     */
     public List<FormerMembers> formerMembers(Shard shard, Account after, int limit) throws ShardException {
         return executor.query(
                 shard,

@@ -24,7 +24,10 @@ import org.haarbiter.member.dns.DnsResolver;
 import org.haarbiter.member.settings.ClientSecurity;
 import org.jspecify.annotations.Nullable;
 
-/** Connects to a group's primary through {@code ha-client}, or to the address that a DNS name currently resolves to. Thread-safe. */
+/**
+ * Connects to a group's primary through {@code ha-client}, or to the address that a DNS name currently resolves to.
+ * Thread-safe.
+ */
 final class GroupDataSource implements DataSource {
     /**
      * The driver's options. A hung server must not block a thread forever, but an overloaded host needs time to accept.

@@ -21,7 +21,10 @@ import org.slf4j.LoggerFactory;
 final class GroupPool {
     private static final Logger LOG = LoggerFactory.getLogger(GroupPool.class);
 
-    /** A group that has not responded for this long may be unavailable; new requests then count as waiting for an outage to end. */
+    /**
+     * A group that has not responded for this long may be unavailable; new requests then count as waiting for an outage
+     * to end.
+     */
     private static final long UNRESPONSIVE_NANOS = 500_000_000;
 
     /**

@@ -26,7 +26,9 @@ import org.haarbiter.member.store.GroupPool.Step;
 import org.haarbiter.member.store.ShardSql.Statements;
 import org.jspecify.annotations.Nullable;
 
-/** Reads, creates and versions the members. Every change is added to the outbox in the same transaction. Thread-safe. */
+/**
+ * Reads, creates and versions the members. Every change is added to the outbox in the same transaction. Thread-safe.
+ */
 public final class MemberStore {
     /** Does not wait in the server; see {@link RowLockQueue}. */
     static final String LOCK_MEMBER = BEGIN + ";SELECT version FROM {}.member WHERE member_id=? FOR UPDATE NOWAIT";

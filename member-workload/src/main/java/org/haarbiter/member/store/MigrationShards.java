@@ -116,8 +116,9 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
     }
 
     /**
-     * Renames the column that only direct writes name; see {@link MemberStore#insertDecision}. That changes only metadata,
-     * and waits for the transactions that have used the table. It also stops instances that know of no migration.
+     * Renames the column that only direct writes name; see {@link MemberStore#insertDecision}. That changes only
+     * metadata, and waits for the transactions that have used the table. It also stops instances that know of no
+     * migration.
      */
     @Override
     public void fenceDirectWrites(long epoch) throws ShardException {

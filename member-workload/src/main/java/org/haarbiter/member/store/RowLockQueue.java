@@ -11,8 +11,8 @@ import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.ratelimit.CallerContext;
 
 /**
- * Makes requests wait for a row in the service rather than in the server, where each would occupy one of the group's few
- * connections. The number of waiting threads is bounded too. Thread-safe.
+ * Makes requests wait for a row in the service rather than in the server, where each would occupy one of the group's
+ * few connections. The number of waiting threads is bounded too. Thread-safe.
  */
 final class RowLockQueue {
     private static final Counter CONFLICTS = Counter.build(

@@ -21,8 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks and upgrades the schemas of all shards in parallel. The methods throw {@link SettingsException} for a shard with
- * an unsupported version, another collation or other buckets. Thread-safe.
+ * Checks and upgrades the schemas of all shards in parallel. The methods throw {@link SettingsException} for a shard
+ * with an unsupported version, another collation or other buckets. Thread-safe.
  */
 public final class SchemaManager {
     private static final Logger LOG = LoggerFactory.getLogger(SchemaManager.class);

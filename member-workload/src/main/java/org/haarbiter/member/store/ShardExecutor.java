@@ -34,8 +34,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs statements on the shards. Each call must be idempotent: it is retried until the grace period ends, which is longer than a
- * failover. The number of threads that wait for unavailable groups is bounded, so the other groups stay responsive. Thread-safe.
+ * Runs statements on the shards. Each call must be idempotent: it is retried until the grace period ends, which is
+ * longer than a failover. The number of threads that wait for unavailable groups is bounded, so the other groups stay
+ * responsive. Thread-safe.
  */
 final class ShardExecutor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ShardExecutor.class);
@@ -136,7 +137,10 @@ final class ShardExecutor implements AutoCloseable {
         });
     }
 
-    /** Runs one transaction. Its first statements {@link ShardSql#BEGIN begin} it, since a separate statement would cost one more round trip. */
+    /**
+     * Runs one transaction. Its first statements {@link ShardSql#BEGIN begin} it, since a separate statement would cost
+     * one more round trip.
+     */
     <T> T execute(Shard shard, Work<T> work) throws ShardException {
         return execute(shard, Step.FIRST, true, work);
     }
@@ -160,7 +164,9 @@ final class ShardExecutor implements AutoCloseable {
         return rowLocks.serialize(shard.group(), key, () -> executeUnlessLocked(shard, step, transaction, work));
     }
 
-    /** Fails at the first lock conflict. For an unusable schema, the exception's cause is a {@link SettingsException}. */
+    /**
+     * Fails at the first lock conflict. For an unusable schema, the exception's cause is a {@link SettingsException}.
+     */
     <T> T executeUnlessLocked(Shard shard, Step step, boolean transaction, Work<T> work) throws ShardException {
         try {
             return execute(shard.group(), step, transaction, connection -> {

@@ -19,8 +19,8 @@ import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.core.Shard;
 
 /**
- * Upgrades a shard's schema with Flyway, and checks it with three queries; Flyway's own validation takes 23. The methods
- * throw {@link SettingsException} for a schema that this build must not use.
+ * Upgrades a shard's schema with Flyway, and checks it with three queries; Flyway's own validation takes 23. The
+ * methods throw {@link SettingsException} for a schema that this build must not use.
  */
 final class ShardSchema {
     /** The version of the last script in {@link #SCRIPTS}. */

@@ -9,7 +9,9 @@ import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.core.ShardMap;
 import org.haarbiter.member.settings.MemberSettings;
 
-/** The entry point to the shards: owns their connections and their schema, and gives access to the tables. Thread-safe. */
+/**
+ * The entry point to the shards: owns their connections and their schema, and gives access to the tables. Thread-safe.
+ */
 public final class ShardStore implements AutoCloseable {
     private final ShardMap shards;
     private final ShardExecutor executor;

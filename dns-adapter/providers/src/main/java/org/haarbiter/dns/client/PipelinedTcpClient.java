@@ -32,8 +32,9 @@ final class PipelinedTcpClient {
     private static final int MAX_IN_FLIGHT = 10_000;
 
     /**
-     * A connection whose replies pause for this long is replaced. BIND 9.20 sometimes stops reading from a connection that
-     * has over a hundred queries in flight, without closing it. Longer than a round trip and one TCP retransmission.
+     * A connection whose replies pause for this long is replaced. BIND 9.20 sometimes stops reading from a connection
+     * that has over a hundred queries in flight, without closing it. Longer than a round trip and one TCP
+     * retransmission.
      */
     private static final long STALL_NANOS = 500_000_000;
 

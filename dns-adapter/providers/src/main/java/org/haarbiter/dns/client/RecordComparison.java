@@ -69,8 +69,8 @@ public record RecordComparison(
     }
 
     /**
-     * This failed read, as one that differs if any of its usable answers does: clients get those answers too. The published state stays
-     * unknown, so that no update relies on an incomplete read.
+     * This failed read, as one that differs if any of its usable answers does: clients get those answers too. The
+     * published state stays unknown, so that no update relies on an incomplete read.
      */
     RecordComparison withUsableAnswers(GroupRecords desired, Map<RecordKey, List<Record>> answers) {
         List<Difference> found = new ArrayList<>();

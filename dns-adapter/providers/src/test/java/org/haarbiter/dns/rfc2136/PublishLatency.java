@@ -24,9 +24,9 @@ import org.haarbiter.dns.testkit.KnotServers;
 import org.haarbiter.dns.testkit.PowerDnsServers;
 
 /**
- * Measures the DNS part of a switch on a real server. Run with the module's test class path:
- * {@code java -cp ... org.haarbiter.dns.rfc2136.PublishLatency bind|knot|powerdns [first|cold|batch]}; with {@code first}, only a
- * process's first update, with {@code cold} the same without time to warm up, and with {@code batch} 1,000 names at once.
+ * Measures the DNS part of a switch on a real server. Run with the module's test class path: {@code java -cp ...
+ * org.haarbiter.dns.rfc2136.PublishLatency bind|knot|powerdns [first|cold|batch]}; with {@code first}, only a process's
+ * first update, with {@code cold} the same without time to warm up, and with {@code batch} 1,000 names at once.
  */
 final class PublishLatency {
 

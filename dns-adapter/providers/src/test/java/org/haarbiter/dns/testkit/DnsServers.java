@@ -111,7 +111,9 @@ public abstract class DnsServers implements AutoCloseable {
         }
     }
 
-    /** Signals a server, e.g. STOP or CONT. After STOP it waits for every thread, because threads stop asynchronously. */
+    /**
+     * Signals a server, e.g. STOP or CONT. After STOP it waits for every thread, because threads stop asynchronously.
+     */
     public static void signal(Process process, String signal) throws IOException {
         run(List.of("kill", "-" + signal, Long.toString(process.pid())));
         if (signal.equals("STOP")) {

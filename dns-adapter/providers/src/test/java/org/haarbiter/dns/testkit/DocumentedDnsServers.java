@@ -8,8 +8,8 @@ import java.util.List;
 import org.haarbiter.common.model.HostPort;
 
 /**
- * A primary and a secondary that are set up by the words of {@code docs/how-to/dns.md}, with no more changed than what this machine is: paths,
- * addresses, ports and the secret.
+ * A primary and a secondary that are set up by the words of {@code docs/how-to/dns.md}, with no more changed than what
+ * this machine is: paths, addresses, ports and the secret.
  */
 public final class DocumentedDnsServers extends DnsServers {
 

@@ -215,8 +215,8 @@ public record DnsServerSettings(
     }
 
     /**
-     * Reads the settings of a server with one zone. On errors, records them in the section and returns valid placeholder
-     * settings.
+     * Reads the settings of a server with one zone. On errors, records them in the section and returns valid
+     * placeholder settings.
      */
     public static DnsServerSettings read(
             SettingsSection section, String zone, List<HostPort> listen, String serverId, List<String> regions) {

@@ -69,7 +69,9 @@ class ResponseRateLimiterTest {
         assertThat(limiter.acquire(high + 0x100, 1, SECOND)).isEqualTo(ResponseRateLimiter.Verdict.SEND);
     }
 
-    /** Returns the first response to two copies of the query, because every other response over the limit is dropped. */
+    /**
+     * Returns the first response to two copies of the query, because every other response over the limit is dropped.
+     */
     private static Message sendTwice(HostPort server, Message query) throws IOException {
         byte[] wire = query.toWire();
         try (DatagramSocket socket = new DatagramSocket()) {

@@ -68,8 +68,9 @@ public final class DiskCanary implements AutoCloseable {
         }
 
         /**
-         * The server state that this implies. A failed disk does not recover while clients wait, so its primary is replaced like a hung one.
-         * Once that server is fenced it counts as responding, so that its agent can confirm the fence.
+         * The server state that this implies. A failed disk does not recover while clients wait, so its primary is
+         * replaced like a hung one. Once that server is fenced it counts as responding, so that its agent can confirm
+         * the fence.
          */
         public ServerState state(boolean primary) {
             return kind == Kind.HUNG || (kind == Kind.FAILED && primary) ? ServerState.HUNG : ServerState.REJECTING;

@@ -45,8 +45,8 @@ public final class DurableFiles {
     }
 
     /**
-     * Requires a regular file that belongs to the owner of the data directory. The server's user chooses the paths of its files, and must
-     * not make an agent that runs as root link, read or overwrite another user's file.
+     * Requires a regular file that belongs to the owner of the data directory. The server's user chooses the paths of
+     * its files, and must not make an agent that runs as root link, read or overwrite another user's file.
      */
     public static void requireServerFile(Path file, Path dataDirectory) throws IOException, EngineException {
         PosixFileAttributes attributes =

@@ -11,9 +11,10 @@ import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The usage of the directory in which an agent saves errant transactions. Its files may be the only copy of their data, so the agent never
- * deletes one. They must not fill the disk either, because a failover waits until the agent has stored its epoch there. So the agent asks
- * for their removal early, and exports nothing more once they take half of the space that is available to them.
+ * The usage of the directory in which an agent saves errant transactions. Its files may be the only copy of their data,
+ * so the agent never deletes one. They must not fill the disk either, because a failover waits until the agent has
+ * stored its epoch there. So the agent asks for their removal early, and exports nothing more once they take half of
+ * the space that is available to them.
  *
  * @param bytes the size of all files
  * @param freeBytes the free space on their file system
@@ -72,7 +73,10 @@ public record ErrantDirectory(Path path, int files, long bytes, long freeBytes) 
                 path, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     }
 
-    /** The request to remove the files; null if they are few and small. It omits the free space, which changes all the time. */
+    /**
+     * The request to remove the files; null if they are few and small. It omits the free space, which changes all the
+     * time.
+     */
     public @Nullable Problem problem() {
         if (files < WARNING_FILES && bytes <= freeBytes / WARNING_FREE_RATIO) {
             return null;

@@ -10,8 +10,9 @@ import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.common.model.text.ErrorText;
 
 /**
- * The values that a server's settings had before the agent changed them, in a file that only the agent's user can read. Every write
- * is durable when it returns. Each method throws {@link EngineException} if the file cannot be read or written. Thread-safe.
+ * The values that a server's settings had before the agent changed them, in a file that only the agent's user can read.
+ * Every write is durable when it returns. Each method throws {@link EngineException} if the file cannot be read or
+ * written. Thread-safe.
  */
 public final class OriginalSettings {
     private final StateFile file;

@@ -176,7 +176,9 @@ public final class RebuildMarker {
         markOwnData(DataValidity.LOG_CLOSED);
     }
 
-    /** The disk that stopped the server's log may be this one too, so the marker counts even if it cannot be written. */
+    /**
+     * The disk that stopped the server's log may be this one too, so the marker counts even if it cannot be written.
+     */
     private synchronized void markOwnData(DataValidity cause) throws IOException {
         Content newContent = new Content(cause, "?", "?", "");
         content = newContent;
@@ -184,7 +186,9 @@ public final class RebuildMarker {
         write(newContent);
     }
 
-    /** Writes a marker that so far exists only in memory, if the disk now allows it. Otherwise a reboot would lose it. */
+    /**
+     * Writes a marker that so far exists only in memory, if the disk now allows it. Otherwise a reboot would lose it.
+     */
     public void retryWrite() {
         if (unwritten == null) {
             return;

@@ -18,8 +18,9 @@ public final class ServerUuidFile {
     }
 
     /**
-     * Makes the server generate a new UUID at its next start. Call it before the server loses any transaction: under the old UUID it would
-     * issue that GTID again, and a consumer of the binary log that has read the first transaction would skip the second.
+     * Makes the server generate a new UUID at its next start. Call it before the server loses any transaction: under
+     * the old UUID it would issue that GTID again, and a consumer of the binary log that has read the first transaction
+     * would skip the second.
      *
      * <p>The server creates the new file itself, so its owner is right. A new UUID without a loss is harmless.
      */

@@ -14,8 +14,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A small file of named values in the agent's state directory, in the format of {@link Properties}. Every change is atomic, and durable
- * when it returns. Each caller decides what a damaged file means. Writes must not run concurrently.
+ * A small file of named values in the agent's state directory, in the format of {@link Properties}. Every change is
+ * atomic, and durable when it returns. Each caller decides what a damaged file means. Writes must not run concurrently.
  */
 public final class StateFile {
     private final Path directory;

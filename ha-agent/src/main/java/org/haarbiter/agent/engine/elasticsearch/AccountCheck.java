@@ -10,9 +10,9 @@ import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks that the agent can log in after a full restart. The start fence holds back every shard, also that of the security index, which has
- * the accounts and roles made through the API. No narrower fence exists: Elasticsearch overrides every other allocation rule for a primary
- * shard that is on a node's disk. Stateless.
+ * Checks that the agent can log in after a full restart. The start fence holds back every shard, also that of the
+ * security index, which has the accounts and roles made through the API. No narrower fence exists: Elasticsearch
+ * overrides every other allocation rule for a primary shard that is on a node's disk. Stateless.
  */
 final class AccountCheck {
     static final String REMEDY = "On every node, create the account with elasticsearch-users and define its role in"

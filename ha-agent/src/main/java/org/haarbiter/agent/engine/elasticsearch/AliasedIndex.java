@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  * @param rolledOver true if a rollover in this cluster has ended the writes to it
  * @param managed true if ILM or ISM manages it
  * @param ilmPolicy the name of its ILM policy; empty for none
- * @param completionSetting the setting that makes ILM or ISM continue without a rollover; null if it is set, or the index is not managed
+ * @param completionSetting the setting that makes ILM or ISM continue without a rollover; null if it is set, or the
+ *     index is not managed
  */
 record AliasedIndex(
         String name,

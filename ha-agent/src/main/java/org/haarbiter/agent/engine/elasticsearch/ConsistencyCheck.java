@@ -24,10 +24,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Follows the primary's rollovers, and checks whether this cluster has the same data. Compares the indices behind the aliases, their
- * document count, and a sample of documents. The stream keeps running, so differences are rechecked and only persistent
- * ones count. Documents are compared until they match once, and again for a recreated index; an {@link IndexComparison}
- * runs until the check is stopped. Runs on its own thread.
+ * Follows the primary's rollovers, and checks whether this cluster has the same data. Compares the indices behind the
+ * aliases, their document count, and a sample of documents. The stream keeps running, so differences are rechecked and
+ * only persistent ones count. Documents are compared until they match once, and again for a recreated index; an
+ * {@link IndexComparison} runs until the check is stopped. Runs on its own thread.
  */
 final class ConsistencyCheck {
     private static final Logger LOG = LoggerFactory.getLogger(ConsistencyCheck.class);
@@ -66,8 +66,9 @@ final class ConsistencyCheck {
      * What is compared as a whole.
      *
      * @param name an index, or an alias that is rolled over
-     * @param rolledOver true for such an alias. The clusters switch to a new index at different moments, so a document may be in
-     *     different indices, in two of them, or already deleted with one. Its documents are compared wherever they are
+     * @param rolledOver true for such an alias. The clusters switch to a new index at different moments, so a document
+     *     may be in different indices, in two of them, or already deleted with one. Its documents are compared wherever
+     *     they are
      * @param primaryIndices the primary's indices to take samples from
      * @param localIndex this cluster's index to take a sample from
      * @param expired the primary's indices that do not count
@@ -100,7 +101,8 @@ final class ConsistencyCheck {
     /**
      * Starts comparing.
      *
-     * @param storedMismatch returns the value of {@link ElasticsearchClusterState#MISMATCH} as of the last probe; called from any thread
+     * @param storedMismatch returns the value of {@link ElasticsearchClusterState#MISMATCH} as of the last probe;
+     *     called from any thread
      * @param rolloverLock held while an index is created. No index is created after a {@link #stop} under this lock
      */
     ConsistencyCheck(
@@ -363,7 +365,10 @@ final class ConsistencyCheck {
                         + after + " on the primary";
     }
 
-    /** How many documents may be in another index than on the primary, because the clusters roll over at different moments. */
+    /**
+     * How many documents may be in another index than on the primary, because the clusters roll over at different
+     * moments.
+     */
     static long rolloverTolerance(long documents, int indices) {
         return documents / ROLLOVER_TOLERANCE_FRACTION + (long) IN_FLIGHT_TOLERANCE * indices;
     }
@@ -385,7 +390,10 @@ final class ConsistencyCheck {
                 : ids.size() + " sampled documents of index " + index + " differ, including " + ids.get(0);
     }
 
-    /** The ids of the documents that differ between the two clusters. A single document that is too large to fetch counts as equal. */
+    /**
+     * The ids of the documents that differ between the two clusters. A single document that is too large to fetch
+     * counts as equal.
+     */
     private List<String> differingIds(Scope scope, List<String> ids) throws HttpClientException {
         try {
             TreeMap<String, JsonNode> local = documents(settings.address(), scope, ids);

@@ -63,7 +63,10 @@ record ElasticsearchClusterState(
      */
     static final String INITIAL_RECOVERIES = "cluster.routing.allocation.node_initial_primaries_recoveries";
 
-    /** The transient setting with the value that an agent has copied from its node to {@link #INITIAL_RECOVERIES}. A release removes both. */
+    /**
+     * The transient setting with the value that an agent has copied from its node to {@link #INITIAL_RECOVERIES}. A
+     * release removes both.
+     */
     static final String COPIED_RECOVERIES = "cluster.metadata.ha_arbiter.copied_recoveries";
 
     private static final String BLOCK_NOT_RECOVERED = "1";

@@ -163,7 +163,9 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
         comparison = new ConsistencyCheck(settings, client, primary, () -> storedMismatch, rolloverLock);
     }
 
-    /** Held while a rollover of the primary is repeated here. A promotion takes it, so that it finds the newest index. */
+    /**
+     * Held while a rollover of the primary is repeated here. A promotion takes it, so that it finds the newest index.
+     */
     Lock rolloverLock() {
         return rolloverLock;
     }
@@ -492,7 +494,10 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
                         disk.totalBytes() >> 20);
     }
 
-    /** The usage of the cluster's fullest disk; empty unless this is the elected node, which reports for the cluster. Blocks. */
+    /**
+     * The usage of the cluster's fullest disk; empty unless this is the elected node, which reports for the cluster.
+     * Blocks.
+     */
     List<ResourceUsage> measureUsage() throws HttpClientException {
         Disk disk = electedNode ? findFullestDisk() : null;
         return disk == null ? List.of() : List.of(disk.usage());
@@ -588,7 +593,10 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
         blockedByAgent.clear();
     }
 
-    /** The JSON member, with a leading comma, that lets primary shards start; empty if the operator's own setting does that already. */
+    /**
+     * The JSON member, with a leading comma, that lets primary shards start; empty if the operator's own setting does
+     * that already.
+     */
     private static String recoveriesSetting(JsonNode stored) {
         int persistent = setting(stored, "persistent", ElasticsearchClusterState.INITIAL_RECOVERIES)
                 .asInt(0);

@@ -15,8 +15,8 @@ import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
 
 /**
- * Removes the agents' cluster settings for a release; an adoption needs no preparation. The aliases stay as they are, so that only the
- * primary is writable. All state is in the cluster, because any node's agent may have made a change.
+ * Removes the agents' cluster settings for a release; an adoption needs no preparation. The aliases stay as they are,
+ * so that only the primary is writable. All state is in the cluster, because any node's agent may have made a change.
  */
 final class ElasticsearchPreparer implements ServerPreparer {
     private final ElasticsearchSettings settings;

@@ -41,7 +41,9 @@ import org.jspecify.annotations.Nullable;
 final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodeProcess>, AutoCloseable {
     private static final Pattern JAVA = Pattern.compile("java");
 
-    /** A node that is not frozen may be collecting garbage or waiting for its disk, and gets this many probe timeouts. */
+    /**
+     * A node that is not frozen may be collecting garbage or waiting for its disk, and gets this many probe timeouts.
+     */
     private static final int WAITING_FACTOR = 4;
 
     private static final int CONNECT_TIMEOUT_MILLIS = 100;
@@ -553,7 +555,10 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
                 monitor.server() == null ? ServerState.REJECTING : ServerState.UNKNOWN, message);
     }
 
-    /** True if a process other than the known one accepts connections, such as a node that was restarted with another certificate. */
+    /**
+     * True if a process other than the known one accepts connections, such as a node that was restarted with another
+     * certificate.
+     */
     private boolean isUnidentifiedNodeListening() {
         NodeProcess known = monitor.server();
         if (known != null && !known.process().hasFullyExited()) {

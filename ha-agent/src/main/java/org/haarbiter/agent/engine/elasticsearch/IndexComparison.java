@@ -34,7 +34,10 @@ final class IndexComparison {
     /** The definitions that dynamic mapping produces by default. */
     private static final Set<String> DYNAMIC = Set.of("object", "long", "float", "boolean", "date", "text");
 
-    /** The indices of one cluster, by {@linkplain IndexNames#original original name}, as of the cluster state {@code stateUuid}. */
+    /**
+     * The indices of one cluster, by {@linkplain IndexNames#original original name}, as of the cluster state
+     * {@code stateUuid}.
+     */
     private record Indices(String stateUuid, TreeMap<String, AliasedIndex> byName) {}
 
     /**
@@ -176,7 +179,10 @@ final class IndexComparison {
                 .toList();
     }
 
-    /** Finds the missing indices that the primary is about to delete too. Each cluster does that at a slightly different time. */
+    /**
+     * Finds the missing indices that the primary is about to delete too. Each cluster does that at a slightly different
+     * time.
+     */
     void readExpired() throws HttpClientException {
         Set<String> found = new TreeSet<>();
         for (Map.Entry<String, AliasedIndex> index : primaryIndices.byName().entrySet()) {
@@ -200,7 +206,10 @@ final class IndexComparison {
         return lastLocal.containsKey(IndexNames.original(index.name()));
     }
 
-    /** True if an index was recreated, which may have left it without its documents. It is a difference until {@link #markVerified}. */
+    /**
+     * True if an index was recreated, which may have left it without its documents. It is a difference until
+     * {@link #markVerified}.
+     */
     boolean needsVerification() {
         return !unverified.isEmpty();
     }
@@ -236,8 +245,9 @@ final class IndexComparison {
     }
 
     /**
-     * Removes from the missing fields of {@code index} those that the local index {@code mappedIn} has. Two clusters never roll over
-     * at the same moment, so a dynamic field may land in another index here, and would otherwise be missing forever.
+     * Removes from the missing fields of {@code index} those that the local index {@code mappedIn} has. Two clusters
+     * never roll over at the same moment, so a dynamic field may land in another index here, and would otherwise be
+     * missing forever.
      */
     private void removeMapped(String index, String mappedIn) throws HttpClientException {
         Missing known = missing.get(index);
@@ -299,7 +309,10 @@ final class IndexComparison {
         return new Indices(stateUuid, indices);
     }
 
-    /** The definitions of an index's fields, by path; empty if the index doesn't exist, and null if its mapping is too large. */
+    /**
+     * The definitions of an index's fields, by path; empty if the index doesn't exist, and null if its mapping is too
+     * large.
+     */
     private @Nullable TreeMap<String, String> fields(HostPort node, String index) throws HttpClientException {
         TreeMap<String, String> fields = new TreeMap<>();
         try {

@@ -9,12 +9,13 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.IndexNames;
 
 /**
- * Lets a backup's ILM or ISM continue with an old index, by marking it as complete, as cross-cluster replication does. Until then the
- * policy waits for a rollover, and deletes nothing. Not thread-safe.
+ * Lets a backup's ILM or ISM continue with an old index, by marking it as complete, as cross-cluster replication does.
+ * Until then the policy waits for a rollover, and deletes nothing. Not thread-safe.
  *
- * <p>Invariant: the policy may not delete documents that the primary will keep. So the primary must be about to treat the same index in
- * the same way, and what it has in later indices must be in later indices here too. That is not so after a reindex, with a consumer that
- * stays on the old index, or if the rollover was repeated late. The index is then held until the primary has deleted those documents.
+ * <p>Invariant: the policy may not delete documents that the primary will keep. So the primary must be about to treat
+ * the same index in the same way, and what it has in later indices must be in later indices here too. That is not so
+ * after a reindex, with a consumer that stays on the old index, or if the rollover was repeated late. The index is then
+ * held until the primary has deleted those documents.
  */
 final class LifecycleGate {
     private static final long REQUEST_TIMEOUT_NANOS = 5_000_000_000L;

@@ -11,9 +11,9 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.IndexNames;
 
 /**
- * Repeats the primary's rollovers on a backup cluster. Only an alias with a write index can be rolled over, and a backup's has none, so
- * that it rejects clients. The new index is therefore created directly. Any other new index stays a difference: it may have been filled by
- * a reindex, whose documents are not in the stream. Not thread-safe.
+ * Repeats the primary's rollovers on a backup cluster. Only an alias with a write index can be rolled over, and a
+ * backup's has none, so that it rejects clients. The new index is therefore created directly. Any other new index stays
+ * a difference: it may have been filled by a reindex, whose documents are not in the stream. Not thread-safe.
  */
 final class RolloverFollower {
     private static final long REQUEST_TIMEOUT_NANOS = 5_000_000_000L;
@@ -55,7 +55,10 @@ final class RolloverFollower {
         }
     }
 
-    /** True if the primary's index is the local one, and was rolled over. A shrink follows a rollover, and drops the record of it. */
+    /**
+     * True if the primary's index is the local one, and was rolled over. A shrink follows a rollover, and drops the
+     * record of it.
+     */
     private static boolean isRolledOverTwin(AliasedIndex index, AliasedIndex local) {
         String name = IndexNames.original(index.name());
         return name.equals(IndexNames.original(local.name())) && (index.rolledOver() || !name.equals(index.name()));
@@ -64,7 +67,8 @@ final class RolloverFollower {
     /**
      * Creates an empty copy of the primary's index.
      *
-     * @param newest the primary's newest index, which has the settings for a new index; lifecycle management may have changed an older one's
+     * @param newest the primary's newest index, which has the settings for a new index; lifecycle management may have
+     *     changed an older one's
      * @param predecessor this cluster's newest index, whose number of replicas fits this cluster's size
      */
     private void create(AliasedIndex index, AliasedIndex newest, AliasedIndex predecessor) throws HttpClientException {

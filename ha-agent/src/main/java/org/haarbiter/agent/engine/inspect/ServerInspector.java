@@ -3,8 +3,8 @@ package org.haarbiter.agent.engine.inspect;
 import org.haarbiter.common.model.HostPort;
 
 /**
- * Runs an engine's checks and its adoption planner over TCP, with a read-only account. No method changes a server. Each call opens and
- * closes its own connections. Confined to one thread.
+ * Runs an engine's checks and its adoption planner over TCP, with a read-only account. No method changes a server. Each
+ * call opens and closes its own connections. Confined to one thread.
  */
 public interface ServerInspector {
     /** The default name of the agent's account, which the checks do not treat as an application's. */

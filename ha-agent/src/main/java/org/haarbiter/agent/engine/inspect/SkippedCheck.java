@@ -7,7 +7,8 @@ import org.haarbiter.common.model.text.TextSanitizer;
  *
  * @param check what the check examines
  * @param reason why it did not run
- * @param needsAgent true if no read-only account on another host can run it; false if a privilege was missing or a query failed
+ * @param needsAgent true if no read-only account on another host can run it; false if a privilege was missing or a
+ *     query failed
  */
 public record SkippedCheck(String check, String reason, boolean needsAgent) {
 

@@ -44,7 +44,10 @@ public final class ServerStarter implements AutoCloseable {
         startUnlessSupervised(server);
     }
 
-    /** Starts the server once, unless another process has replaced the killed one by the end of the grace period. Does not block. */
+    /**
+     * Starts the server once, unless another process has replaced the killed one by the end of the grace period. Does
+     * not block.
+     */
     private void startUnlessSupervised(ServerProcess killed) {
         DaemonThreads.create("server-start", () -> startAfterGrace(killed)).start();
     }

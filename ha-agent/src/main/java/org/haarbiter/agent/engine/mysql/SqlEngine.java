@@ -53,8 +53,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The common part of the MySQL and MariaDB engines. It wires the components that probe, fence, check and rebuild the server, and
- * implements the commands whose steps are the same on both.
+ * The common part of the MySQL and MariaDB engines. It wires the components that probe, fence, check and rebuild the
+ * server, and implements the commands whose steps are the same on both.
  */
 public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, SqlHousekeeper.Tasks {
 
@@ -189,7 +189,10 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
     protected abstract ErrantTransactionExporter.@Nullable Selection errantTransactions(
             String primaryPosition, ProbeResult probe, ReplicaStatus status, Deadline deadline) throws EngineException;
 
-    /** Does the work of {@link #rebuild}, one call at a time. Writes the marker before it destroys anything, and removes the marker last. */
+    /**
+     * Does the work of {@link #rebuild}, one call at a time. Writes the marker before it destroys anything, and removes
+     * the marker last.
+     */
     protected abstract void replaceData(
             HostPort donor, RebuildOptions options, ProgressListener progress, Deadline deadline)
             throws EngineException;
@@ -210,7 +213,10 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
     /** Implements {@link #finishPromotion}, except for the external channel. */
     protected abstract void removeOldSource(Duration timeout) throws EngineException;
 
-    /** True if the fence keeps all clients away, and a kill of their remaining sessions would complete unacknowledged commits. */
+    /**
+     * True if the fence keeps all clients away, and a kill of their remaining sessions would complete unacknowledged
+     * commits.
+     */
     protected boolean locksClientsOut() {
         return false;
     }
@@ -424,9 +430,11 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
     }
 
     /**
-     * The leader may make a sealed position the group's minimum, so it must survive a power loss. What is applied already does.
+     * The leader may make a sealed position the group's minimum, so it must survive a power loss. What is applied
+     * already does.
      *
-     * @return false if neither a flush nor the applier can achieve that. The seal must still succeed, because a rebuild needs it
+     * @return false if neither a flush nor the applier can achieve that. The seal must still succeed, because a rebuild
+     *     needs it
      */
     private boolean flushUnapplied(@Nullable Observation sealed, Deadline deadline) throws EngineException {
         ReplicationProtocol protocol = capabilities().protocol();

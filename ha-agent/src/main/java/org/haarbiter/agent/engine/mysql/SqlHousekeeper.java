@@ -19,7 +19,10 @@ import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The background thread that keeps the standby connections open, repairs unmanaged channels and schedules the configuration checks. */
+/**
+ * The background thread that keeps the standby connections open, repairs unmanaged channels and schedules the
+ * configuration checks.
+ */
 public final class SqlHousekeeper {
     private static final Logger LOG = LoggerFactory.getLogger(SqlHousekeeper.class);
 
@@ -42,8 +45,8 @@ public final class SqlHousekeeper {
     /** An engine's own periodic work, which runs on the housekeeping thread. */
     interface Tasks {
         /**
-         * Makes sure that replicas can log in without delay once this server is promoted. Called at the start of each process and every few
-         * seconds.
+         * Makes sure that replicas can log in without delay once this server is promoted. Called at the start of each
+         * process and every few seconds.
          */
         default void warmLoginCache(Deadline deadline) {}
 

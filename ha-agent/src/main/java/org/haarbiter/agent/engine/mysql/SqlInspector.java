@@ -42,7 +42,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Inspects MySQL and MariaDB servers. Each server's dialect is taken from its handshake.
  *
- * @param ca the CAs that must have issued each server's certificate; null to use TLS without verification, where it is offered
+ * @param ca the CAs that must have issued each server's certificate; null to use TLS without verification, where it is
+ *     offered
  * @param mariadb true if the password itself must never be sent to an unverified server, which MariaDB does not need
  * @param timeout for each login and each check
  */

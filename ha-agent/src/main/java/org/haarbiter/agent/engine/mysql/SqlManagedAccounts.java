@@ -27,11 +27,16 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The managed replication accounts of a MySQL or MariaDB server. Each member changes its own, without the binary log. */
+/**
+ * The managed replication accounts of a MySQL or MariaDB server. Each member changes its own, without the binary log.
+ */
 final class SqlManagedAccounts implements ManagedAccounts {
     private static final Logger LOG = LoggerFactory.getLogger(SqlManagedAccounts.class);
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
-    /** The sessions that use {@code BACKUP_ADMIN}. One that holds the backup lock blocks account changes, even as a dump thread. */
+    /**
+     * The sessions that use {@code BACKUP_ADMIN}. One that holds the backup lock blocks account changes, even as a dump
+     * thread.
+     */
     private static final String BACKUP_SESSIONS_SQL = "SELECT PROCESSLIST_ID AS ID, PROCESSLIST_USER AS USER FROM"
             + " performance_schema.threads WHERE PROCESSLIST_COMMAND='clone' OR THREAD_ID IN (SELECT OWNER_THREAD_ID FROM"
             + " performance_schema.metadata_locks WHERE OBJECT_TYPE='BACKUP LOCK')";
@@ -40,7 +45,10 @@ final class SqlManagedAccounts implements ManagedAccounts {
     private final SqlObserver observer;
     private final boolean mysql;
 
-    /** The hash after the last repair, if an anonymous MySQL account may intercept the test login. That would cause endless repairs. */
+    /**
+     * The hash after the last repair, if an anonymous MySQL account may intercept the test login. That would cause
+     * endless repairs.
+     */
     private @Nullable String repairedHash;
 
     private interface Task<T> {
@@ -135,8 +143,8 @@ final class SqlManagedAccounts implements ManagedAccounts {
     }
 
     /**
-     * Only locks the accounts. The binary log may hold a {@code SET PASSWORD} of theirs, which would stop a replica that
-     * has dropped the account, and no member knows when all others have applied it.
+     * Only locks the accounts. The binary log may hold a {@code SET PASSWORD} of theirs, which would stop a replica
+     * that has dropped the account, and no member knows when all others have applied it.
      */
     @Override
     public void dropReplacedBy(long generation) throws EngineException {

@@ -58,8 +58,8 @@ import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Builds the observations of a running server from its replication status and the results of the checks. The probe thread calls
- * {@link #reset} and {@link #observeRunning}; any thread may call the other methods.
+ * Builds the observations of a running server from its replication status and the results of the checks. The probe
+ * thread calls {@link #reset} and {@link #observeRunning}; any thread may call the other methods.
  */
 public final class SqlObserver implements AutoCloseable {
     private static final int UNKNOWN_VARIABLE = 1193;
@@ -141,8 +141,8 @@ public final class SqlObserver implements AutoCloseable {
     }
 
     /**
-     * Records whether the server is told to send acks. While it is, only the setting is observed, because a receiver also shows no acks while
-     * it connects. Otherwise both are observed, so that acks never count as off too early.
+     * Records whether the server is told to send acks. While it is, only the setting is observed, because a receiver
+     * also shows no acks while it connects. Otherwise both are observed, so that acks never count as off too early.
      */
     void onAcksRequested(boolean sendsAcks) {
         acksRequested = sendsAcks;
@@ -340,7 +340,9 @@ public final class SqlObserver implements AutoCloseable {
                 : observation;
     }
 
-    /** True if the last response to a probe completed the evidence of {@link CommitDeadlockDetector}. Probe thread only. */
+    /**
+     * True if the last response to a probe completed the evidence of {@link CommitDeadlockDetector}. Probe thread only.
+     */
     public boolean isDeadlocked() {
         return deadlocked;
     }
@@ -488,7 +490,9 @@ public final class SqlObserver implements AutoCloseable {
                 .withFullResponse(true));
     }
 
-    /** True if the newest probe showed everything up to the position as applied. That stays true for the same process. */
+    /**
+     * True if the newest probe showed everything up to the position as applied. That stays true for the same process.
+     */
     public boolean hasApplied(String target) {
         Observation observation = monitor.last();
         ServerProcess server = monitor.server();

@@ -67,7 +67,9 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
     /** Why the server's version is not supported; null if it is, or before the first login. */
     private volatile @Nullable String versionRejection;
 
-    /** True if the process started while this agent was watching, and has not accepted a connection of the probe yet. */
+    /**
+     * True if the process started while this agent was watching, and has not accepted a connection of the probe yet.
+     */
     private boolean starting;
 
     /** Receives the probe's results, on the probe thread. */
@@ -185,7 +187,10 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
         }
     }
 
-    /** Identifies the process without a response from it, so that a hung server can be fenced. False if that needs a login. */
+    /**
+     * Identifies the process without a response from it, so that a hung server can be fenced. False if that needs a
+     * login.
+     */
     private boolean identifyBySocket(MysqlConnection connection) throws ProbeException {
         ServerProcess current = monitor.server();
         try {
@@ -245,7 +250,10 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
         local.exitHandler().watch(process);
     }
 
-    /** An activated socket queues connections during the server's startup and crash recovery, which must not count as hung. */
+    /**
+     * An activated socket queues connections during the server's startup and crash recovery, which must not count as
+     * hung.
+     */
     private ProbeException greetingFailure(MysqlException e) {
         ServerProcess current = monitor.server();
         return starting
@@ -365,7 +373,9 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
         return last.source() == null ? -1 : probeListener.sourceLastSeenMillis();
     }
 
-    /** Behind a proxy, the request may not have reached the server. A thread pool may queue it while all workers sleep. */
+    /**
+     * Behind a proxy, the request may not have reached the server. A thread pool may queue it while all workers sleep.
+     */
     @Override
     public boolean maySleep() {
         ServerProcess current = monitor.server();

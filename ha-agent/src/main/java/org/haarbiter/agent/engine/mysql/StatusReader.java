@@ -12,7 +12,10 @@ import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
-/** An engine's status queries, and the interpretation of their results. The probe thread and commands call it concurrently. */
+/**
+ * An engine's status queries, and the interpretation of their results. The probe thread and commands call it
+ * concurrently.
+ */
 public interface StatusReader {
     /** The query that every probe runs. It takes no lock. */
     Query<SelectedRow> probeQuery();
@@ -34,8 +37,8 @@ public interface StatusReader {
             throws MysqlException;
 
     /**
-     * A statement that fails with {@link MysqlException#NO_BINARY_LOGGING} if the server's binary log is off; null if the
-     * server exits rather than turn it off after an error. It must not block while commits wait.
+     * A statement that fails with {@link MysqlException#NO_BINARY_LOGGING} if the server's binary log is off; null if
+     * the server exits rather than turn it off after an error. It must not block while commits wait.
      */
     default @Nullable String verifyLogSql() {
         return null;

@@ -47,7 +47,9 @@ public final class ProbeException extends Exception {
         return new ProbeException(Kind.TIMEOUT, null, message);
     }
 
-    /** As {@link #timeout}, for a server that is listening but was never identified. It counts as rejecting its agent. */
+    /**
+     * As {@link #timeout}, for a server that is listening but was never identified. It counts as rejecting its agent.
+     */
     public static ProbeException loginPending(String message) {
         return new ProbeException(Kind.TIMEOUT, ServerState.REJECTING, message);
     }

@@ -66,7 +66,8 @@ public final class ServerMonitor<S> {
      *
      * @param address the server's address, for messages
      * @param probeTimeoutMillis the server counts as hung after this time without a response
-     * @param busyTimeoutMillis the same for a server that is using CPU time meanwhile, or {@linkplain ServerProbe#maySleep may sleep}
+     * @param busyTimeoutMillis the same for a server that is using CPU time meanwhile, or
+     *     {@linkplain ServerProbe#maySleep may sleep}
      * @param diskTimeoutMillis the same for a server that is waiting for a disk
      */
     public ServerMonitor(
@@ -78,7 +79,10 @@ public final class ServerMonitor<S> {
         this(address, probe, probeTimeoutMillis, busyTimeoutMillis, diskTimeoutMillis, System::nanoTime);
     }
 
-    /** Uses the given monotonic clock, in nanoseconds, instead of {@link System#nanoTime}. The simulator passes its virtual clock. */
+    /**
+     * Uses the given monotonic clock, in nanoseconds, instead of {@link System#nanoTime}. The simulator passes its
+     * virtual clock.
+     */
     public ServerMonitor(
             HostPort address,
             ServerProbe<S> probe,
@@ -176,7 +180,10 @@ public final class ServerMonitor<S> {
         };
     }
 
-    /** Some engines identify a process only after a login, so a restarted server is known only by the exit of its predecessor. */
+    /**
+     * Some engines identify a process only after a login, so a restarted server is known only by the exit of its
+     * predecessor.
+     */
     private Observation afterRejectedLogin(ProbeException e) {
         WatchedProcess process = process();
         if (process == null || process.pollExit() == null) {

@@ -45,14 +45,16 @@ public interface ServerProbe<S> {
     long sourceLastSeenMillis(Observation last);
 
     /**
-     * True if a healthy server may leave a request unanswered without using CPU time, as Redis does in {@code MIGRATE} and during
-     * {@code CLIENT PAUSE}. It then gets the busy timeout.
+     * True if a healthy server may leave a request unanswered without using CPU time, as Redis does in {@code MIGRATE}
+     * and during {@code CLIENT PAUSE}. It then gets the busy timeout.
      */
     default boolean maySleep() {
         return true;
     }
 
-    /** True if the server serves all clients in turn, so that it executes no write while it leaves a request unanswered. */
+    /**
+     * True if the server serves all clients in turn, so that it executes no write while it leaves a request unanswered.
+     */
     default boolean isSerial() {
         return false;
     }

@@ -20,10 +20,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Detects that Redis has started from an older append-only file (AOF). The file holds no replication offset, so this class records the
- * offset with the file's size and generation in the state directory. A file that is older than the record was restored. If the record was
- * restored with it, the masters find the recorded offset behind the other members'. {@link #save} runs on one thread; the other methods
- * on any.
+ * Detects that Redis has started from an older append-only file (AOF). The file holds no replication offset, so this
+ * class records the offset with the file's size and generation in the state directory. A file that is older than the
+ * record was restored. If the record was restored with it, the masters find the recorded offset behind the other
+ * members'. {@link #save} runs on one thread; the other methods on any.
  */
 final class AofRollbackDetector {
     private static final Logger LOG = LoggerFactory.getLogger(AofRollbackDetector.class);
@@ -230,7 +230,10 @@ final class AofRollbackDetector {
         }
     }
 
-    /** The record, after reading the generation of a new base file. The directory is listed without the lock, which probes need. */
+    /**
+     * The record, after reading the generation of a new base file. The directory is listed without the lock, which
+     * probes need.
+     */
     private @Nullable Progress withGeneration() {
         long readAt;
         synchronized (this) {

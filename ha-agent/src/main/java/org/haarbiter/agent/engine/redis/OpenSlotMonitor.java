@@ -23,8 +23,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks a Redis Cluster node's part in a resharding. A slot may be opened after the last probe to which the node responds. The node saves
- * {@code nodes.conf} before it confirms that, so the file is read instead. Confined to the probe thread.
+ * Tracks a Redis Cluster node's part in a resharding. A slot may be opened after the last probe to which the node
+ * responds. The node saves {@code nodes.conf} before it confirms that, so the file is read instead. Confined to the
+ * probe thread.
  */
 final class OpenSlotMonitor {
     private static final Logger LOG = LoggerFactory.getLogger(OpenSlotMonitor.class);
@@ -49,7 +50,10 @@ final class OpenSlotMonitor {
         this.diskExecutor = diskExecutor;
     }
 
-    /** Records a response. Returns the problem of slots that have been open for longer than the node timeout; null if there are none. */
+    /**
+     * Records a response. Returns the problem of slots that have been open for longer than the node timeout; null if
+     * there are none.
+     */
     @Nullable
     Problem onResponse(ShardStatus status, OwnSlots slots, Path nodesFile, long nowNanos) {
         if (lastSlots != null && !lastSlots.equals(slots)) {

@@ -22,8 +22,9 @@ import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.exceptions.JedisDataException;
 
 /**
- * An administrator's connection to the server on this host, for {@code ha-agent join} and {@code leave}. A method throws
- * {@link EngineException} with a message for the operator if the server rejects it or takes more than 10 s. Not thread-safe.
+ * An administrator's connection to the server on this host, for {@code ha-agent join} and {@code leave}. A method
+ * throws {@link EngineException} with a message for the operator if the server rejects it or takes more than 10 s. Not
+ * thread-safe.
  */
 public final class RedisAdminSession implements AutoCloseable {
     private static final int TIMEOUT_MILLIS = 10_000;
@@ -130,7 +131,10 @@ public final class RedisAdminSession implements AutoCloseable {
         return names;
     }
 
-    /** True if an account of this name exists, and is not from an earlier join of this server or of the one it was copied from. */
+    /**
+     * True if an account of this name exists, and is not from an earlier join of this server or of the one it was
+     * copied from.
+     */
     public boolean isTaken(String user) throws EngineException {
         List<String> rules = AclRequirements.rulesOf(user, call("ACL", "LIST"));
         return !rules.isEmpty()
@@ -143,7 +147,9 @@ public final class RedisAdminSession implements AutoCloseable {
                 .stream().map(RedisConnection::text).toList();
     }
 
-    /** The line for a configuration or ACL file that defines the agent's account. It contains only the password's hash. */
+    /**
+     * The line for a configuration or ACL file that defines the agent's account. It contains only the password's hash.
+     */
     public static String accountLine(Credentials agent) {
         return "user " + agent.user() + " "
                 + AclRequirements.accountRules("resetpass " + AclRequirements.passwordRule(agent.password())) + " "
@@ -176,7 +182,10 @@ public final class RedisAdminSession implements AutoCloseable {
         }
     }
 
-    /** A Sentinel or an agent closes all client connections when it changes the server's role. Every command here is idempotent. */
+    /**
+     * A Sentinel or an agent closes all client connections when it changes the server's role. Every command here is
+     * idempotent.
+     */
     private Object sendWithReconnect(String command, String... arguments) {
         try {
             return send(command, arguments);

@@ -10,7 +10,10 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 
-/** The settings that a managed server needs and lacks, as a pure function of {@code CONFIG GET}. None needs a restart. Immutable. */
+/**
+ * The settings that a managed server needs and lacks, as a pure function of {@code CONFIG GET}. None needs a restart.
+ * Immutable.
+ */
 final class RedisAdoptionPlan {
     /** The value of {@code replicaof} for a fenced server. */
     static final String FENCED = "127.0.0.1 1";

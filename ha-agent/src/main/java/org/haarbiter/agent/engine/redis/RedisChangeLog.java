@@ -17,7 +17,9 @@ final class RedisChangeLog {
 
     private static final long DELAY_NANOS = 200_000_000;
 
-    /** The commands and subcommands that change nothing. Any other is logged, so that a new command cannot be forgotten. */
+    /**
+     * The commands and subcommands that change nothing. Any other is logged, so that a new command cannot be forgotten.
+     */
     private static final Set<String> READS = Set.of(
             "AUTH",
             "PING",

@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The engine for a node of Redis Cluster 7.0 or newer. A group is one shard. Redis Cluster decides which node is the
- * primary, so the agent's core issues no step that would fence, repoint or rebuild it. The only command that changes the
- * server is {@code CLUSTER FAILOVER}.
+ * primary, so the agent's core issues no step that would fence, repoint or rebuild it. The only command that changes
+ * the server is {@code CLUSTER FAILOVER}.
  */
 public final class RedisClusterEngine implements Engine {
 
@@ -97,7 +97,10 @@ public final class RedisClusterEngine implements Engine {
         exitHandler.kill(probe.monitor().requireKnown("killing").process(), "a drill");
     }
 
-    /** Only waits for the link to the exited primary to close. The replica has then read all that the primary's kernel had sent. */
+    /**
+     * Only waits for the link to the exited primary to close. The replica has then read all that the primary's kernel
+     * had sent.
+     */
     @Override
     public @Nullable Observation seal(Duration timeout) throws EngineException {
         long start = System.nanoTime();

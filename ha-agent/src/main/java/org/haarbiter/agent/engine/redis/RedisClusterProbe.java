@@ -23,7 +23,10 @@ import redis.clients.jedis.exceptions.JedisDataException;
 
 /** Probes a Redis Cluster node and interprets the response. Confined to the probe thread. */
 final class RedisClusterProbe extends RedisServerProbe {
-    /** A node starts at most one election in this many node timeouts, or in {@link #MIN_ELECTION_INTERVAL_MILLIS} if that is longer. */
+    /**
+     * A node starts at most one election in this many node timeouts, or in {@link #MIN_ELECTION_INTERVAL_MILLIS} if
+     * that is longer.
+     */
     private static final int ELECTION_INTERVAL_TIMEOUTS = 4;
 
     private static final long MIN_ELECTION_INTERVAL_MILLIS = 4_000;

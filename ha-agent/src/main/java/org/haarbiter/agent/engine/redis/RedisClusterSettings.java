@@ -12,8 +12,8 @@ import org.haarbiter.common.settings.SettingsSection;
 import org.haarbiter.common.tls.TlsSettings;
 
 /**
- * The {@code server} section for a Redis Cluster node. It has only those keys of {@link RedisSettings} that concern the agent's own
- * connections.
+ * The {@code server} section for a Redis Cluster node. It has only those keys of {@link RedisSettings} that concern the
+ * agent's own connections.
  *
  * @param server the connection settings and timeouts
  */

@@ -379,7 +379,10 @@ final class RedisConfigChecks {
         return new ConfigSnapshot(digests.kind(), digests.accounts(), shared);
     }
 
-    /** True for the line of a managed replication account. They need no file, and differ between members during a rotation. */
+    /**
+     * True for the line of a managed replication account. They need no file, and differ between members during a
+     * rotation.
+     */
     private boolean isManagedAccount(String aclLine) {
         ReplicationAccount account = settings.replicationAccount();
         return account != null && account.generationOf(aclLine.replaceFirst("^user (\\S*).*", "$1")) >= 0;

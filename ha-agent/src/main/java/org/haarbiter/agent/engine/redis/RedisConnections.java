@@ -30,7 +30,9 @@ final class RedisConnections {
     private final RedisChangeLog changeLog = new RedisChangeLog();
     private final Set<Long> ownIds = ConcurrentHashMap.newKeySet();
 
-    /** Resolved once: a fence must not wait for a resolver, and a stale answer must not lead to another member's server. */
+    /**
+     * Resolved once: a fence must not wait for a resolver, and a stale answer must not lead to another member's server.
+     */
     private volatile @Nullable InetAddress localAddress;
 
     /**

@@ -201,8 +201,8 @@ public final class RedisEngine implements Engine {
     }
 
     /**
-     * Throws if the server's data is incomplete. For commands that rely on the server's history, or would change the data of a running
-     * rebuild.
+     * Throws if the server's data is incomplete. For commands that rely on the server's history, or would change the
+     * data of a running rebuild.
      */
     private void requireComplete(String operation) throws EngineException {
         Problem reason = rebuildProblem();

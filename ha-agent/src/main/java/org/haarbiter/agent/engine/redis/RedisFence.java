@@ -11,14 +11,19 @@ import org.haarbiter.agent.process.ExitHandler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Repeats a command that stops writes until it succeeds, and kills a server that does not comply in time. Thread-safe. */
+/**
+ * Repeats a command that stops writes until it succeeds, and kills a server that does not comply in time. Thread-safe.
+ */
 final class RedisFence {
     private static final Logger LOG = LoggerFactory.getLogger(RedisFence.class);
 
     private static final long LOGIN_NANOS = 100_000_000;
     private static final long TIMEOUT_NANOS = 50_000_000;
 
-    /** The response timeout for a read-only server. It may be busy with the agent's or other clients' commands, and is harmless. */
+    /**
+     * The response timeout for a read-only server. It may be busy with the agent's or other clients' commands, and is
+     * harmless.
+     */
     private static final long READ_ONLY_TIMEOUT_NANOS = 1_000_000_000;
 
     /** The delay before a rejected fence is retried. */
@@ -29,7 +34,9 @@ final class RedisFence {
     /** One idempotent attempt to stop writes, on the fence connection. */
     @FunctionalInterface
     interface Command {
-        /** Returns true if the server has lost its role as a primary. Waits past the deadline while grace time remains. */
+        /**
+         * Returns true if the server has lost its role as a primary. Waits past the deadline while grace time remains.
+         */
         boolean stopWrites(RedisProcess target, long deadlineNanos, GracePeriod gracePeriod) throws RedisException;
     }
 
@@ -56,7 +63,8 @@ final class RedisFence {
      * Returns once the server rejects writes or has exited.
      *
      * @param onDemoted runs after the fence if the command returned true
-     * @throws EngineException if the process is unknown or cannot be killed, or if the command fails on a server that is read-only anyway
+     * @throws EngineException if the process is unknown or cannot be killed, or if the command fails on a server that
+     *     is read-only anyway
      */
     void run(Command command, Consumer<RedisProcess> onDemoted, GracePeriod gracePeriod) throws EngineException {
         RedisProcess target = monitor.requireKnown("fencing");
@@ -79,8 +87,9 @@ final class RedisFence {
     }
 
     /**
-     * Sends the commands that enable writes, right after the caller has checked the lease. They are not resent after a connection loss,
-     * which that check would not cover. A server that does not respond is killed, because it might run them after the lease expires.
+     * Sends the commands that enable writes, right after the caller has checked the lease. They are not resent after a
+     * connection loss, which that check would not cover. A server that does not respond is killed, because it might run
+     * them after the lease expires.
      *
      * @throws EngineException if that kill fails
      */
@@ -102,8 +111,8 @@ final class RedisFence {
     }
 
     /**
-     * Ends a boost of the server's CPU priority above the agents', which normally take precedence. A server must not wait behind them while
-     * it may be killed for a timeout, or while clients are waiting.
+     * Ends a boost of the server's CPU priority above the agents', which normally take precedence. A server must not
+     * wait behind them while it may be killed for a timeout, or while clients are waiting.
      */
     void restorePriority(RedisProcess server, boolean raised) {
         if (raised) {
@@ -112,7 +121,9 @@ final class RedisFence {
         connections.changeLog().add("raised its CPU priority for the duration of the step, if CAP_SYS_NICE allows it");
     }
 
-    /** Not a lambda: the first promotion would spend milliseconds on linking it, whereas a class is in the CDS archive. */
+    /**
+     * Not a lambda: the first promotion would spend milliseconds on linking it, whereas a class is in the CDS archive.
+     */
     private static final class AtMostOnce implements ReconnectingRedisConnection.Callback<List<Object>> {
         private final List<String[]> commands;
         private final long deadline;

@@ -277,8 +277,8 @@ final class RedisHousekeeper implements AutoCloseable {
     }
 
     /**
-     * The current disk failure; null if there is none. Without an append-only file, a server depends on the disk only once a snapshot has
-     * failed.
+     * The current disk failure; null if there is none. Without an append-only file, a server depends on the disk only
+     * once a snapshot has failed.
      *
      * @param stoppedBySnapshot true if the server rejects writes because of a failed snapshot, or would as a primary
      */

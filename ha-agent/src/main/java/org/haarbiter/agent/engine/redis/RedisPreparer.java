@@ -26,7 +26,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Prepares a Redis server for adoption, and restores it for a release. Stage 1 changes the server, and stage 2 its Sentinels. */
+/**
+ * Prepares a Redis server for adoption, and restores it for a release. Stage 1 changes the server, and stage 2 its
+ * Sentinels.
+ */
 final class RedisPreparer implements ServerPreparer {
     private static final Logger LOG = LoggerFactory.getLogger(RedisPreparer.class);
 
@@ -82,8 +85,8 @@ final class RedisPreparer implements ServerPreparer {
     }
 
     /**
-     * Stores the original values before a command of the engine, since automatic adoption prepares nothing. A failure must not block
-     * a failover, so it is logged, and the next command retries. Thread-safe.
+     * Stores the original values before a command of the engine, since automatic adoption prepares nothing. A failure
+     * must not block a failover, so it is logged, and the next command retries. Thread-safe.
      */
     void recordOriginals(ReconnectingRedisConnection connection, @Nullable RedisProcess server, long deadline) {
         if (recorded || server == null) {

@@ -26,8 +26,8 @@ import org.slf4j.LoggerFactory;
 import redis.clients.jedis.exceptions.JedisDataException;
 
 /**
- * The part of a probe that a standalone Redis server and a Redis Cluster node share: the connection, the login, and the identification of
- * the server's process. One thread probes; any thread may read the results.
+ * The part of a probe that a standalone Redis server and a Redis Cluster node share: the connection, the login, and the
+ * identification of the server's process. One thread probes; any thread may read the results.
  */
 abstract class RedisServerProbe implements ServerProbe<RedisProcess> {
     private static final Logger LOG = LoggerFactory.getLogger(RedisServerProbe.class);
@@ -246,7 +246,9 @@ abstract class RedisServerProbe implements ServerProbe<RedisProcess> {
         }
     }
 
-    /** A sandbox with PrivateUsers, like that of Debian's unit, hides the server's descriptors even from its own user. */
+    /**
+     * A sandbox with PrivateUsers, like that of Debian's unit, hides the server's descriptors even from its own user.
+     */
     private boolean isListening(ServerProcess process) throws IOException {
         return process.listensAt(settings.address().port(), "server");
     }

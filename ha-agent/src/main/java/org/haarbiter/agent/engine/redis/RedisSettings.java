@@ -25,8 +25,8 @@ import org.jspecify.annotations.Nullable;
  * @param dataDirectory the server's directory as the agent sees it; null for the directory that the server reports
  * @param agent the agent's account on the server
  * @param credentialsFile the file that holds user and password, for messages only
- * @param replicationAccount the account that replicas use to log in to their source; null if it is set in the servers' own
- *     configuration
+ * @param replicationAccount the account that replicas use to log in to their source; null if it is set in the servers'
+ *     own configuration
  * @param renamedCommands the server's names for the commands that the agent uses, by their standard names
  * @param tls the TLS settings for the agent's connections to the server; null for plaintext
  * @param timeouts the server and disk timeouts

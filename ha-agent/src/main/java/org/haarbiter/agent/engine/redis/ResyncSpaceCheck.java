@@ -6,12 +6,16 @@ import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects a replica whose disk is too small for a full resync. Redis deletes the partial file after each attempt and reports only a link
- * that is down, so neither INFO nor the disk shows the cause. A diskless source does not announce the size either. This class therefore
- * compares the bytes that a failed attempt received with the free space. Thread-safe.
+ * Detects a replica whose disk is too small for a full resync. Redis deletes the partial file after each attempt and
+ * reports only a link that is down, so neither INFO nor the disk shows the cause. A diskless source does not announce
+ * the size either. This class therefore compares the bytes that a failed attempt received with the free space.
+ * Thread-safe.
  */
 final class ResyncSpaceCheck {
-    /** An attempt that received this share of the free space, in percent, failed for lack of space. Other files grow and shrink too. */
+    /**
+     * An attempt that received this share of the free space, in percent, failed for lack of space. Other files grow and
+     * shrink too.
+     */
     private static final int FULL_PERCENT = 90;
 
     private ServerInfo.@Nullable History history;
@@ -19,7 +23,10 @@ final class ResyncSpaceCheck {
     /** The server's count of replication input at the start of the current or next attempt. */
     private long attemptStartBytes;
 
-    /** The announced size of the snapshot, or else the bytes that the last failed attempt received; 0 if neither is known. */
+    /**
+     * The announced size of the snapshot, or else the bytes that the last failed attempt received; 0 if neither is
+     * known.
+     */
     private long neededBytes;
 
     private boolean sizeAnnounced;

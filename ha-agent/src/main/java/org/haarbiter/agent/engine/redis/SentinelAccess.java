@@ -8,7 +8,8 @@ import org.jspecify.annotations.Nullable;
  * The settings for taking a group over from Redis Sentinel, and for handing it back. Immutable.
  *
  * @param login the agent's account on Sentinels that require one; null for the Sentinels' own account on the servers
- * @param monitor the Sentinels' account on the servers; null if its password is {@code requirepass} or {@code masterauth}
+ * @param monitor the Sentinels' account on the servers; null if its password is {@code requirepass} or
+ *     {@code masterauth}
  * @param restore false if a release does not hand the group back
  */
 public record SentinelAccess(

@@ -24,8 +24,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Removes the group from its Sentinels for an adoption, and hands it back for a release. Every member saves the Sentinels' settings in
- * stage 1, before any member removes them in {@link #STAGE}, so that they survive the loss of a host. Not thread-safe.
+ * Removes the group from its Sentinels for an adoption, and hands it back for a release. Every member saves the
+ * Sentinels' settings in stage 1, before any member removes them in {@link #STAGE}, so that they survive the loss of a
+ * host. Not thread-safe.
  */
 final class SentinelHandover {
     /** The stage in which the Sentinels are changed. */
@@ -130,7 +131,10 @@ final class SentinelHandover {
                 .collect(Collectors.joining());
     }
 
-    /** Reads every Sentinel's settings. Throws unless all Sentinels that know each other respond and monitor this server. */
+    /**
+     * Reads every Sentinel's settings. Throws unless all Sentinels that know each other respond and monitor this
+     * server.
+     */
     private List<SentinelMonitor> survey(long deadline) throws EngineException, RedisException {
         List<SentinelDiscovery.Subscriber> subscribers = discovery.subscribers(deadline);
         Map<String, SentinelMonitor> sentinels = announced;
@@ -175,7 +179,10 @@ final class SentinelHandover {
         }
     }
 
-    /** The settings of the Sentinels that monitor the group. Throws if they may be failing it over: none would finish that. */
+    /**
+     * The settings of the Sentinels that monitor the group. Throws if they may be failing it over: none would finish
+     * that.
+     */
     private List<SentinelMonitor> readIfStable(Collection<SentinelMonitor> sentinels, String remedy, long deadline)
             throws EngineException {
         List<SentinelMonitor> monitors = new ArrayList<>();
@@ -221,7 +228,9 @@ final class SentinelHandover {
         }
     }
 
-    /** Removes the group from the saved Sentinels, if all of them respond. The other members do the same concurrently. */
+    /**
+     * Removes the group from the saved Sentinels, if all of them respond. The other members do the same concurrently.
+     */
     void remove(long deadline) throws EngineException, RedisException {
         if (progress() != Progress.SAVED) {
             return;

@@ -65,7 +65,8 @@ record ServerInfo(
     /**
      * The server's role.
      *
-     * @param source the replication source; null for a primary, and for a replica of {@link #NO_SOURCE} or an {@link IdleSource}
+     * @param source the replication source; null for a primary, and for a replica of {@link #NO_SOURCE} or an
+     *     {@link IdleSource}
      * @param failingOver true if a {@code FAILOVER} command is in progress, which blocks client writes until the target
      *     replica has caught up
      */

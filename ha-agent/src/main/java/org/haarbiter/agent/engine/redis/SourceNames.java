@@ -16,8 +16,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Translates between a source's host name and the IP address that the server is given. Redis would resolve a name on its main thread at
- * every reconnect, so a hanging resolver would block it. The pair is saved for the next agent. Thread-safe.
+ * Translates between a source's host name and the IP address that the server is given. Redis would resolve a name on
+ * its main thread at every reconnect, so a hanging resolver would block it. The pair is saved for the next agent.
+ * Thread-safe.
  */
 final class SourceNames {
     private static final Logger LOG = LoggerFactory.getLogger(SourceNames.class);

@@ -31,7 +31,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Fences a fake Redis primary that responds slowly. A child process stands in for the server's, so a kill is harmless. */
+/**
+ * Fences a fake Redis primary that responds slowly. A child process stands in for the server's, so a kill is harmless.
+ */
 @Timeout(60)
 class SlowServerFenceTest {
     private static final String STOP_WRITES = "REPLICAOF 127.0.0.1 1";

@@ -34,8 +34,8 @@ import picocli.CommandLine.Parameters;
         })
 public final class CheckCommand extends ArbiterCommand {
     /**
-     * The problems of the fleet status that do not count for a single group. No database group depends on an endpoint group, and a
-     * group reports a pause itself if the pause applies to it.
+     * The problems of the fleet status that do not count for a single group. No database group depends on an endpoint
+     * group, and a group reports a pause itself if the pause applies to it.
      */
     private static final Set<ProblemCode> FLEET_ONLY_CODES = Set.of(
             ProblemCode.FAILOVER_PAUSED,

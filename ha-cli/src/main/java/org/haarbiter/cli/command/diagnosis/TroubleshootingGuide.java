@@ -65,7 +65,10 @@ public final class TroubleshootingGuide {
         return entries;
     }
 
-    /** Converts an entry's Markdown to lines for a terminal. Prose is wrapped, and indented code blocks are kept as they are. */
+    /**
+     * Converts an entry's Markdown to lines for a terminal. Prose is wrapped, and indented code blocks are kept as they
+     * are.
+     */
     static List<String> plainText(String markdown) {
         List<String> lines = new ArrayList<>();
         StringBuilder prose = new StringBuilder();

@@ -37,7 +37,8 @@ final class GroupApplyCommand extends ArbiterCommand {
      *
      * @param name the group
      * @param changes the differences from the files
-     * @param rejected the errors in the group's definition, one per line, or the masters' reason for rejecting a change; otherwise empty
+     * @param rejected the errors in the group's definition, one per line, or the masters' reason for rejecting a
+     *     change; otherwise empty
      */
     record GroupOutcome(String name, List<GroupDiff.Line> changes, String rejected) {}
 
@@ -147,8 +148,8 @@ final class GroupApplyCommand extends ArbiterCommand {
     }
 
     /**
-     * Throws only for an error that the other groups would have as well, such as a missing leader or role. If changes were being sent, it
-     * reports them first.
+     * Throws only for an error that the other groups would have as well, such as a missing leader or role. If changes
+     * were being sent, it reports them first.
      */
     private void applyGroup(
             AdminClient client, String name, GroupSettings desired, String reasonText, Consumer<GroupOutcome> results)

@@ -93,7 +93,9 @@ record GroupDiff(PolicyPatch policy, List<TrafficClassSpec> upserted, List<Strin
         }
     }
 
-    /** The changed priorities; null if there are none. A member that is missing from the desired ones gets the default. */
+    /**
+     * The changed priorities; null if there are none. A member that is missing from the desired ones gets the default.
+     */
     private static @Nullable SortedMap<String, Long> diffPriorities(
             List<Line> lines, @Nullable Map<String, Long> current, @Nullable Map<String, Long> desired) {
         Map<String, Long> after = desired == null ? Map.of() : desired;

@@ -21,8 +21,8 @@ import org.haarbiter.common.settings.SettingsSection;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads and writes the files that define group settings, with per-file defaults. See docs/reference/configuration.md for all keys
- * and their ranges.
+ * Reads and writes the files that define group settings, with per-file defaults. See docs/reference/configuration.md
+ * for all keys and their ranges.
  */
 public final class GroupFile {
     private static final int LOWEST_PRIORITY = 9;

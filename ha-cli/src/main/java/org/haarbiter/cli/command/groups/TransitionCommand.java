@@ -25,8 +25,8 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * Shows the plans of an adoption or a release, starts it for a few groups at a time, and shows the progress. The masters carry out the
- * steps, so a group that has started continues without this process.
+ * Shows the plans of an adoption or a release, starts it for a few groups at a time, and shows the progress. The
+ * masters carry out the steps, so a group that has started continues without this process.
  */
 abstract class TransitionCommand extends ArbiterCommand {
 

@@ -11,7 +11,9 @@ import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.settings.SettingsReader;
 import org.haarbiter.common.settings.SettingsSection;
 
-/** Reads the file that defines an endpoint group. See docs/how-to/endpoint-groups.md for all settings and their ranges. */
+/**
+ * Reads the file that defines an endpoint group. See docs/how-to/endpoint-groups.md for all settings and their ranges.
+ */
 public final class EndpointFile {
     private static final int DEFAULT_TTL_SECONDS = 5;
     private static final int DEFAULT_INTERVAL_MILLIS = 2_000;

@@ -11,8 +11,8 @@ package org.haarbiter.common.model.goal;
  */
 public record HeartbeatResponse(long session, long sequence, Goal goal) {
     /**
-     * A response to an agent that has not reached its server, such as after a reboot. It needs no confirmation, because the agent does
-     * not enforce the goal: it only learns that another member has been the primary.
+     * A response to an agent that has not reached its server, such as after a reboot. It needs no confirmation, because
+     * the agent does not enforce the goal: it only learns that another member has been the primary.
      */
     public static HeartbeatResponse advisory(long session, Goal goal) {
         return new HeartbeatResponse(session, Long.MAX_VALUE, goal);

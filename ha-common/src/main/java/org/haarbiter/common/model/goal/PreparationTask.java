@@ -6,12 +6,13 @@ import org.haarbiter.common.model.report.PreparationStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What an agent does to its server's settings during an adoption, a release, or the addition of a member. Part of a {@link Goal}, and
- * answered by a {@link PreparationStatus}. Immutable.
+ * What an agent does to its server's settings during an adoption, a release, or the addition of a member. Part of a
+ * {@link Goal}, and answered by a {@link PreparationStatus}. Immutable.
  *
  * @param id the index of the log entry that assigned the task; 0 for a plan that an operator only wants to see
  * @param stage the last stage that {@link Action#APPLY_ONLINE} applies; otherwise 0
- * @param instance the server process that {@link Action#RESTART} ends, so that a repeated goal causes no second restart; otherwise empty
+ * @param instance the server process that {@link Action#RESTART} ends, so that a repeated goal causes no second
+ *     restart; otherwise empty
  * @param primaryAgent the agent to which a replica measures the round trip, for the plan of an adoption; otherwise null
  */
 public record PreparationTask(
@@ -38,7 +39,10 @@ public record PreparationTask(
         RESTART,
         /** Deletes the stored original values, at the end of a release. */
         FINISH,
-        /** Makes all changes on the fenced server of a new member, whenever any are pending. It needs no order with other members. */
+        /**
+         * Makes all changes on the fenced server of a new member, whenever any are pending. It needs no order with
+         * other members.
+         */
         PREPARE
     }
 

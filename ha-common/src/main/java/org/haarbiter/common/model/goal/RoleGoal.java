@@ -14,7 +14,10 @@ public sealed interface RoleGoal {
         return null;
     }
 
-    /** How long after sending the acknowledged heartbeat the member may accept writes or start an election; 0 for not at all. */
+    /**
+     * How long after sending the acknowledged heartbeat the member may accept writes or start an election; 0 for not at
+     * all.
+     */
     default long leaseMillis() {
         return 0;
     }
@@ -24,7 +27,10 @@ public sealed interface RoleGoal {
         return PeerList.NONE;
     }
 
-    /** The position that the role requires the member to reach or serve, for display and to detect a change; empty for none. */
+    /**
+     * The position that the role requires the member to reach or serve, for display and to detect a change; empty for
+     * none.
+     */
     default String position() {
         return "";
     }
@@ -46,11 +52,14 @@ public sealed interface RoleGoal {
      *
      * @param position what the server must apply before it enables writes; empty for nothing
      * @param requiredAcks the number of acks that each commit waits for; 0 for none. Never below the logged number
-     * @param driftPending true if the primary has reported fewer required acks, and the log has yet to record that. The agent then leaves
-     *     the setting of a writable server alone, because a proof would otherwise rely on acks that were not required
+     * @param driftPending true if the primary has reported fewer required acks, and the log has yet to record that. The
+     *     agent then leaves the setting of a writable server alone, because a proof would otherwise rely on acks that
+     *     were not required
      * @param peers the members that may extend the lease when no master does
-     * @param replicated a position with stalled commits that enough replicas have received, so that they may complete; empty for none
-     * @param writerId the server ID that the log has for the primary's writes; empty if it is unknown, or a running server cannot change it
+     * @param replicated a position with stalled commits that enough replicas have received, so that they may complete;
+     *     empty for none
+     * @param writerId the server ID that the log has for the primary's writes; empty if it is unknown, or a running
+     *     server cannot change it
      * @param switchoverStarted true if a switchover to another member has started, although this one is still writable
      */
     record Primary(
@@ -80,8 +89,9 @@ public sealed interface RoleGoal {
      * @param sendsAcks true if the replica acknowledges what it receives
      * @param position a switch waits for the replica to reach this position; empty if none does
      * @param primaryPosition the primary's last reported position; null if unknown
-     * @param barrier a position with everything that the member may have acknowledged before it restarted or lost data. It is complete
-     *     again once it has this position. Null if it has reported neither, or the primary has not been probed since
+     * @param barrier a position with everything that the member may have acknowledged before it restarted or lost data.
+     *     It is complete again once it has this position. Null if it has reported neither, or the primary has not been
+     *     probed since
      * @param peers the primary's agent, if its host is to be probed
      * @param needed the threads that must run even if an operator has stopped them
      */
@@ -129,10 +139,11 @@ public sealed interface RoleGoal {
     }
 
     /**
-     * See {@link TargetRole#FENCED}. The start of a crashed MySQL primary waits for one of the two components. A MariaDB server
-     * is killed for its waiting commits only with {@code truncateTo}.
+     * See {@link TargetRole#FENCED}. The start of a crashed MySQL primary waits for one of the two components. A
+     * MariaDB server is killed for its waiting commits only with {@code truncateTo}.
      *
-     * @param truncateTo the writable primary's position, to which the member truncates its binary log; null if it must not yet
+     * @param truncateTo the writable primary's position, to which the member truncates its binary log; null if it must
+     *     not yet
      * @param keepsLog true if the member must not truncate its binary log at all
      */
     record Fenced(@Nullable String truncateTo, boolean keepsLog) implements RoleGoal {
@@ -158,8 +169,8 @@ public sealed interface RoleGoal {
      *
      * @param source the donor
      * @param position what the copy must contain, because the member cannot get it by replication; empty for nothing
-     * @param primaryPosition the primary's position. Until the member's data is replaced, it omits GTIDs that the member may have for
-     *     other transactions
+     * @param primaryPosition the primary's position. Until the member's data is replaced, it omits GTIDs that the
+     *     member may have for other transactions
      * @param automatic true for one attempt of an automatic rebuild. The leader sends another goal between two attempts
      * @param maxMibPerSecond the bandwidth limit, in MiB/s; 0 to keep the server's own setting
      */

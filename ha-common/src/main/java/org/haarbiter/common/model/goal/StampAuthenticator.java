@@ -38,7 +38,9 @@ public final class StampAuthenticator {
         return new StampAuthenticator(true, secret);
     }
 
-    /** True if the masters authenticate agents, and so can also tell a member from a name that no admin has accepted. */
+    /**
+     * True if the masters authenticate agents, and so can also tell a member from a name that no admin has accepted.
+     */
     public boolean isEnabled() {
         return enabled;
     }
@@ -48,7 +50,10 @@ public final class StampAuthenticator {
         return secretId;
     }
 
-    /** The goal with a signed stamp for the member that sent this report. The goal of a release gets the stamp of the release. */
+    /**
+     * The goal with a signed stamp for the member that sent this report. The goal of a release gets the stamp of the
+     * release.
+     */
     public Goal sign(Goal goal, MemberReport member) {
         // Of the reported stamp, a release takes only the group ID. The log may have forgotten that.
         EpochStamp stamp = goal.released()

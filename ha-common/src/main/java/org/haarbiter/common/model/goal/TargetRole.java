@@ -23,7 +23,10 @@ public enum TargetRole {
     KILLED,
     /** Replace the source as the primary of a Redis Cluster shard, with its consent: {@code CLUSTER FAILOVER}. */
     ELECT,
-    /** Replace the source, whose process has exited, by the votes of the other primaries: {@code CLUSTER FAILOVER FORCE}. */
+    /**
+     * Replace the source, whose process has exited, by the votes of the other primaries:
+     * {@code CLUSTER FAILOVER FORCE}.
+     */
     ELECT_FORCED,
     /** Replace the source without any votes, which may lose acknowledged writes: {@code CLUSTER FAILOVER TAKEOVER}. */
     TAKE_OVER;

@@ -62,7 +62,10 @@ public final class MariadbGtidSet implements Position {
         return new MariadbGtidSet(union);
     }
 
-    /** The position before the newest GTID of each domain, by sequence number only. A domain that begins with that GTID is left out. */
+    /**
+     * The position before the newest GTID of each domain, by sequence number only. A domain that begins with that GTID
+     * is left out.
+     */
     public MariadbGtidSet predecessor() {
         TreeMap<Long, TreeMap<Long, Long>> predecessors = new TreeMap<>();
         sequences.forEach((domain, servers) -> {
@@ -143,7 +146,10 @@ public final class MariadbGtidSet implements Position {
         return new MariadbGtidSet(conflicts);
     }
 
-    /** The GTIDs that the later position has lost. A missing domain proves nothing, since an operator may delete whole domains. */
+    /**
+     * The GTIDs that the later position has lost. A missing domain proves nothing, since an operator may delete whole
+     * domains.
+     */
     @Override
     public MariadbGtidSet lostIn(Position later) {
         return conflictsWith(later);
@@ -208,7 +214,10 @@ public final class MariadbGtidSet implements Position {
         return count;
     }
 
-    /** The writes begin after the newest GTID that both have, which is older than the other's newest if they have diverged. */
+    /**
+     * The writes begin after the newest GTID that both have, which is older than the other's newest if they have
+     * diverged.
+     */
     @Override
     public String describeAheadOf(Position other) {
         MariadbGtidSet last = minus(other);

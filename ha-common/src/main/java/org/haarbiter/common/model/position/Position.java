@@ -40,14 +40,15 @@ public sealed interface Position permits MysqlGtidSet, MariadbGtidSet, Replicati
     }
 
     /**
-     * The number of transactions in this history, as far as the kind can count them. For MariaDB it is the sum of the sequence numbers,
-     * for Redis the bytes of its replication stream. For a part of a history, use {@link #sizeOfDifference}.
+     * The number of transactions in this history, as far as the kind can count them. For MariaDB it is the sum of the
+     * sequence numbers, for Redis the bytes of its replication stream. For a part of a history, use
+     * {@link #sizeOfDifference}.
      */
     long transactions();
 
     /**
-     * The number of transactions in a result of {@link #minus} or {@link #conflictsWith}; empty if it shows only where they end, but not
-     * where they begin.
+     * The number of transactions in a result of {@link #minus} or {@link #conflictsWith}; empty if it shows only where
+     * they end, but not where they begin.
      */
     default OptionalLong sizeOfDifference() {
         return OptionalLong.of(transactions());
@@ -86,9 +87,9 @@ public sealed interface Position permits MysqlGtidSet, MariadbGtidSet, Replicati
     }
 
     /**
-     * The part of this history that may have been acknowledged to clients: the minimum position, plus the transactions of the
-     * given writers. The rest has another origin, such as a statement on a replica or another replication channel.
-     * Engines whose positions do not identify the writer return the whole history.
+     * The part of this history that may have been acknowledged to clients: the minimum position, plus the transactions
+     * of the given writers. The rest has another origin, such as a statement on a replica or another replication
+     * channel. Engines whose positions do not identify the writer return the whole history.
      *
      * @param writers the persistent identities of the servers that may have accepted writes. If any is not valid in a
      *     position, the whole history is returned
@@ -118,7 +119,8 @@ public sealed interface Position permits MysqlGtidSet, MariadbGtidSet, Replicati
     }
 
     /**
-     * The result of {@link #minus} for messages, to follow "the writes". It shows where they begin, which that result may not.
+     * The result of {@link #minus} for messages, to follow "the writes". It shows where they begin, which that result
+     * may not.
      *
      * @throws IllegalArgumentException if the other is of a different kind
      */

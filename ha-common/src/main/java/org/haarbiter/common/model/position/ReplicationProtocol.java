@@ -42,7 +42,10 @@ public enum ReplicationProtocol {
         return model == ReplicationModel.SELF_ELECTING;
     }
 
-    /** Whether a replica discards its data in a full resync if it shares no history with its source. The data must be saved first. */
+    /**
+     * Whether a replica discards its data in a full resync if it shares no history with its source. The data must be
+     * saved first.
+     */
     public boolean resyncsAutomatically() {
         return switch (model) {
             case ASYNC, SELF_ELECTING -> true;
@@ -50,7 +53,10 @@ public enum ReplicationProtocol {
         };
     }
 
-    /** Whether a primary can be made to reject writes while too few replicas are attached, as with {@code min-replicas-to-write}. */
+    /**
+     * Whether a primary can be made to reject writes while too few replicas are attached, as with
+     * {@code min-replicas-to-write}.
+     */
     public boolean supportsMinReplicas() {
         return model == ReplicationModel.ASYNC;
     }
@@ -73,7 +79,10 @@ public enum ReplicationProtocol {
         return keepsRelayLog;
     }
 
-    /** Whether a primary's position includes the commits that wait for an ack. The minimum position may then include them too. */
+    /**
+     * Whether a primary's position includes the commits that wait for an ack. The minimum position may then include
+     * them too.
+     */
     public boolean positionHasWaitingCommits() {
         return switch (this) {
             case MARIADB -> true;
@@ -82,9 +91,9 @@ public enum ReplicationProtocol {
     }
 
     /**
-     * Whether a replica fetches the transactions that it once wrote itself and has lost, as after a restore. MySQL skips
-     * everything with its own server ID. So does MariaDB, unless it sends acks (seen in 10.11), and its position then
-     * hides the gap.
+     * Whether a replica fetches the transactions that it once wrote itself and has lost, as after a restore. MySQL
+     * skips everything with its own server ID. So does MariaDB, unless it sends acks (seen in 10.11), and its position
+     * then hides the gap.
      */
     public boolean refetchesOwnWritesWithAcks() {
         return switch (this) {

@@ -8,9 +8,9 @@ package org.haarbiter.common.model.report;
  *     the server responds, but has not shown its settings to this agent yet
  * @param waitingMillis how long commits have waited for acks without any completing, in ms; 0 if none is waiting, -1 if
  *     unknown
- * @param waitingCommits the server's own commits that have begun but are not in its position yet, as a GTID set. Replicas
- *     may already have received and acknowledged them. Empty for MariaDB, whose position includes such commits, and for
- *     engines whose commits do not wait
+ * @param waitingCommits the server's own commits that have begun but are not in its position yet, as a GTID set.
+ *     Replicas may already have received and acknowledged them. Empty for MariaDB, whose position includes such
+ *     commits, and for engines whose commits do not wait
  * @param cancelledUpTo a position that contains every commit that the server has completed without the required acks,
  *     as MariaDB does when a client cancels one; empty if there is none. It is reported until the server is a replica
  * @param unackedUpTo for a MariaDB primary that has required acks, a position that contains every commit that it has

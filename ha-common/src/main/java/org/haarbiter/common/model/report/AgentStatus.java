@@ -12,14 +12,14 @@ import org.jspecify.annotations.Nullable;
  * @param requestedLeaseMillis the shortest lease that the agent could safely work with now, in ms; 0 for the full lease
  * @param primaryUnreachableEpoch the epoch whose primary's host responds to none of this replica's probes; 0 if it
  *     responds or is not probed
- * @param commandFailure why the agent's last command to the server failed, as a sentence; empty if it did not, or a promotion only
- *     ran out of time
+ * @param commandFailure why the agent's last command to the server failed, as a sentence; empty if it did not, or a
+ *     promotion only ran out of time
  * @param acksDisabled true if the server replicates without acks, as the goal with this stamp says
  * @param kills the latest kills of the server, oldest first
  * @param switchoverRequest why the member should not be the primary
  * @param metrics where other hosts can read the agent's metrics; null if they cannot
- * @param writableUntilMillis when the server stopped serving writes, by its host's wall clock; 0 if it serves them, has replicated since,
- *     or the time is unknown. Only for the availability report
+ * @param writableUntilMillis when the server stopped serving writes, by its host's wall clock; 0 if it serves them, has
+ *     replicated since, or the time is unknown. Only for the availability report
  */
 public record AgentStatus(
         EpochStamp stamp,

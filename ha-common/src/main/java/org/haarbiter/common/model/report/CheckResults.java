@@ -9,8 +9,8 @@ import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The results of an agent's periodic checks of its server. They also run while the server is a replica, so that operators
- * learn of blockers before a failure.
+ * The results of an agent's periodic checks of its server. They also run while the server is a replica, so that
+ * operators learn of blockers before a failure.
  *
  * @param blockers the promotion blockers; any of them prevents automatic promotion
  * @param connectivityFailures the members that this server could not replicate from, by name
@@ -22,7 +22,8 @@ import org.jspecify.annotations.Nullable;
  * @param backupPortUnavailable true if the agent cannot listen for the members that would be rebuilt from this one
  * @param semiSyncMissing true if the server lacks a plugin to send acks, or to wait for them as the primary
  * @param unsafeSettings true if the server's settings can lose acknowledged writes in a crash
- * @param receivingLargeTransaction true if a replica is making progress within one transaction, which its position does not show
+ * @param receivingLargeTransaction true if a replica is making progress within one transaction, which its position does
+ *     not show
  */
 public record CheckResults(
         List<Problem> blockers,

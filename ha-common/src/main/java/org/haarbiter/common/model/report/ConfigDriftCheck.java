@@ -333,7 +333,10 @@ final class ConfigDriftCheck {
         return "Add " + options + " to the configuration file and restart the server.";
     }
 
-    /** The remedy for a setting, chosen by its name: names of MySQL and MariaDB have underscores, names of Redis have hyphens. */
+    /**
+     * The remedy for a setting, chosen by its name: names of MySQL and MariaDB have underscores, names of Redis have
+     * hyphens.
+     */
     private static String remedy(String name, String value) {
         if (RESTART_REQUIRED.contains(name)) {
             return name.equals("have_ssl")

@@ -48,7 +48,10 @@ public record ConfigSnapshot(String kind, SortedMap<String, String> accounts, So
      */
     public static final String PLUGINS = "plugins";
 
-    /** MySQL: the components installed by {@code INSTALL COMPONENT} that clients' statements may need, as {@link #formatList} writes them. */
+    /**
+     * MySQL: the components installed by {@code INSTALL COMPONENT} that clients' statements may need, as
+     * {@link #formatList} writes them.
+     */
     public static final String COMPONENTS = "components";
 
     /**
@@ -73,8 +76,8 @@ public record ConfigSnapshot(String kind, SortedMap<String, String> accounts, So
     public static final String EXTERNAL_CHANNEL = "server.external-channel";
 
     /**
-     * MySQL and MariaDB: each database with InnoDB tables, as {@link #formatList} writes them. An item has the database's name, the number
-     * of its tables and a digest of their names. Absent while the tables change.
+     * MySQL and MariaDB: each database with InnoDB tables, as {@link #formatList} writes them. An item has the
+     * database's name, the number of its tables and a digest of their names. Absent while the tables change.
      */
     public static final String TABLES = "tables";
 

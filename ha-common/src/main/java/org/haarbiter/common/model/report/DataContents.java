@@ -1,6 +1,8 @@
 package org.haarbiter.common.model.report;
 
-/** Whether a server holds application data. Its position does not show that: data may have been loaded without a log. */
+/**
+ * Whether a server holds application data. Its position does not show that: data may have been loaded without a log.
+ */
 public enum DataContents {
     /** The engine cannot tell. */
     UNKNOWN,

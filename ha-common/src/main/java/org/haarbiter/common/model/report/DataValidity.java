@@ -1,6 +1,9 @@
 package org.haarbiter.common.model.report;
 
-/** Whether a server's position describes its data. Unless it does, the server is neither promoted nor counted, and needs a rebuild. */
+/**
+ * Whether a server's position describes its data. Unless it does, the server is neither promoted nor counted, and needs
+ * a rebuild.
+ */
 public enum DataValidity {
     /** The position describes the data. */
     VALID,
@@ -17,7 +20,10 @@ public enum DataValidity {
     /** The server may have kept transactions that were removed from its binary log. */
     TRUNCATION_UNVERIFIED;
 
-    /** True if no rebuild has started to replace the data, so that its errant transactions must be saved before one does. */
+    /**
+     * True if no rebuild has started to replace the data, so that its errant transactions must be saved before one
+     * does.
+     */
     public boolean hasOwnData() {
         return this != REBUILDING && this != REBUILD_INTERRUPTED;
     }

@@ -132,11 +132,12 @@ public record MemberReport(
      *     may have started from a restored backup. The agent cannot detect that, because its own state may be part of
      *     the backup
      * @param empty true if a SQL server has no transactions, or a Redis server no keys
-     * @param purged the history that the server can no longer send to a replica, in the engine's format; empty if none or
-     *     unknown
-     * @param lostMillis the longest span of writes that the server may have lost in its last restart, in ms; 0 for none, -1
-     *     if unknown
-     * @param prior the position before the server's last restart, until the server has replicated or accepted writes again
+     * @param purged the history that the server can no longer send to a replica, in the engine's format; empty if none
+     *     or unknown
+     * @param lostMillis the longest span of writes that the server may have lost in its last restart, in ms; 0 for
+     *     none, -1 if unknown
+     * @param prior the position before the server's last restart, until the server has replicated or accepted writes
+     *     again
      * @param contents whether the server holds application data
      */
     public record DataStatus(
@@ -207,7 +208,10 @@ public record MemberReport(
         return data.errantTransactions();
     }
 
-    /** True if the server is writable, and nothing is known that keeps a client's write from completing. Only for monitoring. */
+    /**
+     * True if the server is writable, and nothing is known that keeps a client's write from completing. Only for
+     * monitoring.
+     */
     public boolean servesWrites() {
         boolean lacksAcks = requiredAcks() > 0
                 && (waitingMillis() >= STALLED_COMMIT_MILLIS
@@ -298,7 +302,10 @@ public record MemberReport(
                 virtualIps);
     }
 
-    /** True if the server's replication source is this address. A host name matches only while a {@link #preparation} is reported. */
+    /**
+     * True if the server's replication source is this address. A host name matches only while a {@link #preparation} is
+     * reported.
+     */
     public boolean hasSource(HostPort address) {
         return address.equals(source())
                 || (source() != null

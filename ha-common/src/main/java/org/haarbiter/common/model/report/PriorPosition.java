@@ -3,8 +3,9 @@ package org.haarbiter.common.model.report;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 
 /**
- * What an agent recorded about its server before a restart that reset the server's position. Redis forgets its replication offset when
- * it loads an append-only file, so without this record a restored file would look like a current one.
+ * What an agent recorded about its server before a restart that reset the server's position. Redis forgets its
+ * replication offset when it loads an append-only file, so without this record a restored file would look like a
+ * current one.
  *
  * @param position the last recorded position, in the engine's own form; empty if unknown
  * @param slack how far the server can have advanced after that record, in {@link ReplicationProtocol#unit}s; at least 0

@@ -41,7 +41,10 @@ public record ReplicaConnections(int syncReplicas, List<Connection> connections)
                 .toList();
     }
 
-    /** Returns {@link #UNKNOWN} for more than {@value #MAX_CONNECTIONS} connections: in a shortened list a member could be missing. */
+    /**
+     * Returns {@link #UNKNOWN} for more than {@value #MAX_CONNECTIONS} connections: in a shortened list a member could
+     * be missing.
+     */
     public static ReplicaConnections of(int syncReplicas, List<Connection> connections) {
         return connections.size() > MAX_CONNECTIONS
                 ? UNKNOWN

@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
  * @param version the version that the server reports
  * @param writable true if the server currently accepts client writes
  * @param shard the server's status in a Redis Cluster; null for other engines, and until it is known
- * @param pausedMillis for how long a server that does not respond is known to have executed no write, in ms; otherwise 0. A dead
- *     server keeps its last value
+ * @param pausedMillis for how long a server that does not respond is known to have executed no write, in ms;
+ *     otherwise 0. A dead server keeps its last value
  * @param cause why the server gives no answer
  */
 public record ServerStatus(

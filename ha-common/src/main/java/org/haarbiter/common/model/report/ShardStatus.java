@@ -28,9 +28,10 @@ public record ShardStatus(
     /**
      * A node's part in a resharding. Its replicas do not know it.
      *
-     * @param peers the IDs of the nodes from which it imports a slot, or to which it migrates one; at most {@link #MAX_PEERS}
-     * @param ruledOut true if the node has stopped responding, and is proved to have taken part in no resharding then. Otherwise one may
-     *     have begun after its last response
+     * @param peers the IDs of the nodes from which it imports a slot, or to which it migrates one; at most
+     *     {@link #MAX_PEERS}
+     * @param ruledOut true if the node has stopped responding, and is proved to have taken part in no resharding then.
+     *     Otherwise one may have begun after its last response
      */
     public record OpenSlots(List<String> peers, boolean ruledOut) {
         public static final int MAX_PEERS = 32;
@@ -45,7 +46,8 @@ public record ShardStatus(
      * A node's view of its shard's primary.
      *
      * @param id the primary's node ID
-     * @param failed true if a majority of the primaries has found it unreachable. Redis Cluster alone would now replace it
+     * @param failed true if a majority of the primaries has found it unreachable. Redis Cluster alone would now replace
+     *     it
      * @param nodeTimeoutMillis the reporting node's {@code cluster-node-timeout}
      */
     public record Primary(String id, boolean failed, long nodeTimeoutMillis) {}

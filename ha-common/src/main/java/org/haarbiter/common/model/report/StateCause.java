@@ -1,6 +1,8 @@
 package org.haarbiter.common.model.report;
 
-/** Why a server in its {@link ServerState} gives its agent no answer, as far as the masters' decisions depend on that. */
+/**
+ * Why a server in its {@link ServerState} gives its agent no answer, as far as the masters' decisions depend on that.
+ */
 public enum StateCause {
     /** None of the others. */
     OTHER,
@@ -10,6 +12,8 @@ public enum StateCause {
     DISK,
     /** The known process is dead, and its successor rejects the agent, which can neither identify nor fence it. */
     LOGIN_REJECTED,
-    /** The process exited during a fence, which kills a server that responds too late. That is no evidence of a crash. */
+    /**
+     * The process exited during a fence, which kills a server that responds too late. That is no evidence of a crash.
+     */
     FENCE
 }

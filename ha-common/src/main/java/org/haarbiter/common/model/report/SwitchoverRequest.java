@@ -10,10 +10,16 @@ public enum SwitchoverRequest {
     AGENT_STOP,
     /** The host cannot serve clients at its virtual IP addresses, and has been unable to for some seconds. */
     VIRTUAL_IP_UNAVAILABLE,
-    /** As {@link #VIRTUAL_IP_UNAVAILABLE}, and the interface of the member's own address has no carrier, so DNS clients are cut off too. */
+    /**
+     * As {@link #VIRTUAL_IP_UNAVAILABLE}, and the interface of the member's own address has no carrier, so DNS clients
+     * are cut off too.
+     */
     NO_CARRIER;
 
-    /** How long a virtual IP is unavailable before the request. A link that is renegotiated, or an interface that is restarted, is back sooner. */
+    /**
+     * How long a virtual IP is unavailable before the request. A link that is renegotiated, or an interface that is
+     * restarted, is back sooner.
+     */
     public static final int VIRTUAL_IP_DELAY_MILLIS = 3_000;
 
     /** How often an agent checks its virtual IP, and so how long a request may outlast its cause. */

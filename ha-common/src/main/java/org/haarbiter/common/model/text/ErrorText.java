@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Describes an exception for an operator, without the name of a Java class. Neither {@link Throwable#toString} nor
- * {@link Throwable#getMessage} does that: a wrapper's message begins with its cause's class, and many exceptions have no message, or
- * only a path. {@code ErrorMessagesTest} enforces its use. Stateless.
+ * {@link Throwable#getMessage} does that: a wrapper's message begins with its cause's class, and many exceptions have
+ * no message, or only a path. {@code ErrorMessagesTest} enforces its use. Stateless.
  */
 public final class ErrorText {
     /** A qualified class name and its separator, as libraries copy them into their messages. */

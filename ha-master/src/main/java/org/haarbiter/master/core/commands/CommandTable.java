@@ -19,8 +19,9 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.LogEntry;
 
 /**
- * Maps each command to the function that validates it. A validator returns a log entry or a rejection, and changes nothing. Changes of
- * the masters and their format, {@link AdminCommand.RepairDns} and {@link AdminCommand.SendReport} are not decided by the core, and have no row. Stateless.
+ * Maps each command to the function that validates it. A validator returns a log entry or a rejection, and changes
+ * nothing. Changes of the masters and their format, {@link AdminCommand.RepairDns} and {@link AdminCommand.SendReport}
+ * are not decided by the core, and have no row. Stateless.
  */
 public final class CommandTable {
     /** The first row that matches a command handles it. */
@@ -111,7 +112,10 @@ public final class CommandTable {
         handler(command).checkArguments(command);
     }
 
-    /** Returns the database group whose decisions the command is ordered with; empty for the fleet, a site, records or endpoints. */
+    /**
+     * Returns the database group whose decisions the command is ordered with; empty for the fleet, a site, records or
+     * endpoints.
+     */
     public static String databaseGroup(ClusterState state, AdminCommand command) {
         Change undone =
                 command instanceof AdminCommand.Undo undo ? state.changes().find(undo.id()) : null;

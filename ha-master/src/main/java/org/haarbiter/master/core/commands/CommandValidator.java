@@ -37,7 +37,10 @@ import org.jspecify.annotations.Nullable;
 public final class CommandValidator {
     private CommandValidator() {}
 
-    /** Returns a rejection if the reason, the group or a DNS name is unacceptable; otherwise null. The group may be empty. */
+    /**
+     * Returns a rejection if the reason, the group or a DNS name is unacceptable; otherwise null. The group may be
+     * empty.
+     */
     public static @Nullable CommandOutcome precheck(
             ClusterState state, SortedSet<String> groups, AdminCommand command, String group) {
         if (command.reason().isBlank()) {

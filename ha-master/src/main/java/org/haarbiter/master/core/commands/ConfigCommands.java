@@ -10,7 +10,9 @@ import org.haarbiter.master.core.state.ConfigEntries;
 import org.haarbiter.master.core.state.Configuration;
 import org.haarbiter.master.core.state.LogEntry;
 
-/** Validates the commands on shared settings and users. Keys and values are validated before, because that reads files. */
+/**
+ * Validates the commands on shared settings and users. Keys and values are validated before, because that reads files.
+ */
 final class ConfigCommands {
     /** Every request with a token is compared with each of them. */
     private static final int MAX_USERS = 1_000;

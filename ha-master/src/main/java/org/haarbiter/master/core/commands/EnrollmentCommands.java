@@ -114,7 +114,10 @@ final class EnrollmentCommands {
                 "the key of " + holder.label() + " is revoked");
     }
 
-    /** Accepts an agent that has enrolled with a fleet token. Its group need not be known yet, because its heartbeats are ignored. */
+    /**
+     * Accepts an agent that has enrolled with a fleet token. Its group need not be known yet, because its heartbeats
+     * are ignored.
+     */
     static CommandOutcome acceptPending(ClusterState state, AdminCommand.AcceptMember command, long timestampMillis) {
         Enrollments.Holder holder =
                 Objects.requireNonNull(state.enrollments().holder(command.group(), command.member()));

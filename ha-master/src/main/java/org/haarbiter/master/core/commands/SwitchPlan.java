@@ -152,7 +152,10 @@ public record SwitchPlan(
                 lastReport == null || primary == null ? -1 : primary.received().countAheadOf(lastReport.received()));
     }
 
-    /** The group after the switch, computed by applying the entries that the switch would write. The plan shows no ack roles, so they are kept. */
+    /**
+     * The group after the switch, computed by applying the entries that the switch would write. The plan shows no ack
+     * roles, so they are kept.
+     */
     private static @Nullable Group simulate(
             ClusterState state, GroupSnapshot snapshot, boolean switchover, String target) {
         Group group = snapshot.adopted();

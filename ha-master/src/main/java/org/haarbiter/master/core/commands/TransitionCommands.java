@@ -24,7 +24,10 @@ import org.haarbiter.master.core.state.Transition;
 import org.haarbiter.master.core.state.TransitionEntries;
 import org.jspecify.annotations.Nullable;
 
-/** Validates {@code hactl adopt} and {@code hactl release}: what cannot be finished is rejected before anything changes. Stateless. */
+/**
+ * Validates {@code hactl adopt} and {@code hactl release}: what cannot be finished is rejected before anything changes.
+ * Stateless.
+ */
 public final class TransitionCommands {
 
     private TransitionCommands() {}

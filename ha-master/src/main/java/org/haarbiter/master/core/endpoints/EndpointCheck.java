@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param expectedStatus the HTTP response status, 100 to 599; 0 for any from 200 to 399
  * @param expectedBody the text that must occur in the first {@link #BODY_LIMIT_BYTES} of the HTTP response; empty for
  *     any body
- * @param service the service whose health {@link CheckKind#GRPC} requests; empty for the whole server, and for other kinds
+ * @param service the service whose health {@link CheckKind#GRPC} requests; empty for the whole server, and for other
+ *     kinds
  * @param tls whether a {@linkplain CheckKind#isProtocol protocol check} connects with TLS; false for other kinds
  * @param verifyCertificate whether the server certificate must be issued by a CA that the master trusts, and match
  *     {@code host}

@@ -45,7 +45,10 @@ public record EndpointGroup(
     /** The maximum number of endpoints in a group. */
     public static final int MAX_ENDPOINTS = 64;
 
-    /** The maximum number of endpoints in all groups together, since each master reports on every endpoint to the leader. */
+    /**
+     * The maximum number of endpoints in all groups together, since each master reports on every endpoint to the
+     * leader.
+     */
     public static final int MAX_TOTAL_ENDPOINTS = 2_000;
 
     /** The verdict of a quorum of masters on an endpoint, with the reason. */

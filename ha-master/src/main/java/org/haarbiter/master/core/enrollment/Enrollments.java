@@ -52,7 +52,8 @@ public record Enrollments(
      * A join token.
      *
      * @param hash the SHA-256 of its secret
-     * @param group the group that agents may join, or a prefix followed by {@code *} for a fleet token; empty for a token that joins masters
+     * @param group the group that agents may join, or a prefix followed by {@code *} for a fleet token; empty for a
+     *     token that joins masters
      * @param member the only name that may join, which the token also accepts as a member; empty for any name
      * @param hosts the hosts that an agent may claim besides the address that it connects from
      * @param usesLeft how many more keys it can enroll. Repeating a join with the same key is free
@@ -99,8 +100,9 @@ public record Enrollments(
      * @param group empty for a master
      * @param keyIds the holder's key ID, followed by those of its issuers below the root
      * @param addresses a master's addresses; null for an agent
-     * @param pending true from an enrollment with a fleet token until an admin accepts the agent. Every host of a fleet sees that token, so the
-     *     masters ignore the agent meanwhile and give it no secret, even if its group is not adopted
+     * @param pending true from an enrollment with a fleet token until an admin accepts the agent. Every host of a fleet
+     *     sees that token, so the masters ignore the agent meanwhile and give it no secret, even if its group is not
+     *     adopted
      */
     public record Holder(
             String group,

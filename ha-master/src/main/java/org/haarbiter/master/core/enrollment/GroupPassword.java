@@ -10,15 +10,15 @@ import org.haarbiter.common.model.PasswordTask.Step;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The replicated state of a group's replication password, which is derived from the generation and the cluster's secret.
- * Immutable.
+ * The replicated state of a group's replication password, which is derived from the generation and the cluster's
+ * secret. Immutable.
  *
  * <p>Invariant: each member that the group relies on accepts the account that any other such member logs in with. So a
  * step begins only when all of them have taken the one before.
  *
  * @param generation see {@link PasswordTask#generation}
- * @param turn in the step {@code SWITCH}, the last member in name order that may take it, so that replicas reconnect one
- *     at a time; empty if all may
+ * @param turn in the step {@code SWITCH}, the last member in name order that may take it, so that replicas reconnect
+ *     one at a time; empty if all may
  * @param progress the last confirmation of each agent, also from earlier generations
  */
 public record GroupPassword(long generation, Step step, String turn, SortedMap<String, Progress> progress) {
@@ -62,7 +62,9 @@ public record GroupPassword(long generation, Step step, String turn, SortedMap<S
                 .orElseGet(() -> new GroupPassword(generation, Step.DROP, "", progress));
     }
 
-    /** The state after a confirmation; this one if it is outdated or known. An agent cannot confirm more than its task. */
+    /**
+     * The state after a confirmation; this one if it is outdated or known. An agent cannot confirm more than its task.
+     */
     public GroupPassword withProgress(String member, Progress reported) {
         if (reported.generation() != generation
                 || reported.step().compareTo(taskOf(member).step()) > 0

@@ -5,15 +5,17 @@ import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.position.Position;
 
 /**
- * What a replica has received but not applied, and how fast that changes. Derived from consecutive reports. Rates are measured only while the
- * applier is behind, because an idle applier is no faster than its input. Safety does not depend on these values. Immutable.
+ * What a replica has received but not applied, and how fast that changes. Derived from consecutive reports. Rates are
+ * measured only while the applier is behind, because an idle applier is no faster than its input. Safety does not
+ * depend on these values. Immutable.
  *
  * <p>Counts are those of {@link Position#transactions}. Times are arrival times on the master's monotonic clock, in ns.
  *
  * @param size the number of unapplied transactions
  * @param applyMillis how long the replica would need for them if it received no more, in ms
  * @param rates the rates up to the applier's last progress
- * @param gainingUntilNanos until when the replica counts as gaining on its source; no earlier than the start of the measurement
+ * @param gainingUntilNanos until when the replica counts as gaining on its source; no earlier than the start of the
+ *     measurement
  * @param slowSinceNanos since when {@link #isSlow} has been true; {@link Long#MAX_VALUE} while it is false
  */
 public record ApplyBacklog(long size, long applyMillis, Rates rates, long gainingUntilNanos, long slowSinceNanos) {
@@ -21,8 +23,8 @@ public record ApplyBacklog(long size, long applyMillis, Rates rates, long gainin
     public static final long SLOW_MILLIS = 1_000;
 
     /**
-     * A replica counts as gaining if it would catch up within this time, in ms. That is the longest wait of a switchover, which postpones
-     * routine changes of its group.
+     * A replica counts as gaining if it would catch up within this time, in ms. That is the longest wait of a
+     * switchover, which postpones routine changes of its group.
      */
     public static final long MAX_CATCH_UP_MILLIS = 120_000;
 
@@ -36,7 +38,9 @@ public record ApplyBacklog(long size, long applyMillis, Rates rates, long gainin
     /** The rates average over about this time, a dozen heartbeats. */
     private static final double WINDOW_SECONDS = 3;
 
-    /** The greatest weight of one sample, so that one long statement does not erase the rate of ordinary transactions. */
+    /**
+     * The greatest weight of one sample, so that one long statement does not erase the rate of ordinary transactions.
+     */
     private static final double MAX_SAMPLE_SECONDS = 1;
 
     /**
@@ -45,7 +49,8 @@ public record ApplyBacklog(long size, long applyMillis, Rates rates, long gainin
      * @param nanos when the last sample ended
      * @param received the number of received transactions at that time
      * @param applied the number of applied transactions at that time
-     * @param weightSeconds the weight of the averages; -1 until the first progress, which ends a statement of unknown age
+     * @param weightSeconds the weight of the averages; -1 until the first progress, which ends a statement of unknown
+     *     age
      * @param receivedPerSecond the average input
      * @param appliedPerSecond the average output; 0 if unknown
      */
@@ -125,7 +130,10 @@ public record ApplyBacklog(long size, long applyMillis, Rates rates, long gainin
         return applyMillis > SLOW_MILLIS;
     }
 
-    /** How long the replica needs to catch up while its input continues, in ms; {@link Long#MAX_VALUE} if it never will, or has no rate yet. */
+    /**
+     * How long the replica needs to catch up while its input continues, in ms; {@link Long#MAX_VALUE} if it never will,
+     * or has no rate yet.
+     */
     public long catchUpMillis() {
         return rates.catchUpMillis(size);
     }

@@ -4,11 +4,12 @@ import org.haarbiter.common.model.position.Position;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A position that contains every write that the primary may have acknowledged by some time. Each change that weakens what the replicas
- * guarantee waits for one: a replica stops counting, the required acks rise, or unmanaged acks end.
+ * A position that contains every write that the primary may have acknowledged by some time. Each change that weakens
+ * what the replicas guarantee waits for one: a replica stops counting, the required acks rise, or unmanaged acks end.
  *
- * <p>It is what the primary had {@linkplain ReceivedReport#logged logged} at a probe that started after that time, including the commits
- * that were still waiting. Model rules: {@code BARRIER_AFTER_PROBE} and {@code BARRIER_SEES_WAITING}.
+ * <p>It is what the primary had {@linkplain ReceivedReport#logged logged} at a probe that started after that time,
+ * including the commits that were still waiting. Model rules: {@code BARRIER_AFTER_PROBE} and
+ * {@code BARRIER_SEES_WAITING}.
  */
 public final class CommitBarrier {
     /** The primary has not been probed since, so no member reaches it. */
@@ -29,7 +30,10 @@ public final class CommitBarrier {
         return primary.probedNanos() >= nanos ? new CommitBarrier(primary.logged(), null, 0) : UNKNOWN;
     }
 
-    /** Also accepts the earlier probes from this time on. Under continuous writes, a distant replica may never reach the latest. */
+    /**
+     * Also accepts the earlier probes from this time on. Under continuous writes, a distant replica may never reach the
+     * latest.
+     */
     CommitBarrier orEarlierIn(PositionHistory positions, long sinceNanos) {
         return new CommitBarrier(latest, positions, sinceNanos);
     }

@@ -9,9 +9,10 @@ import org.jspecify.annotations.Nullable;
  *
  * @param validity whether its position describes its data
  * @param completeness whether it has everything that it ever acknowledged
- * @param startVerified false if the server may have started from restored data, and this master has no recent high-water mark to compare
- *     it with
- * @param unreachedMark the member's high-water mark while the member is below it, or its server is not running; otherwise null
+ * @param startVerified false if the server may have started from restored data, and this master has no recent
+ *     high-water mark to compare it with
+ * @param unreachedMark the member's high-water mark while the member is below it, or its server is not running;
+ *     otherwise null
  */
 public record DataState(
         DataValidity validity,
@@ -47,7 +48,9 @@ public record DataState(
         return new DataState(validity, completeness, false, unreachedMark);
     }
 
-    /** This state for a member whose server is not running, so that its position may be empty although its data is not. */
+    /**
+     * This state for a member whose server is not running, so that its position may be empty although its data is not.
+     */
     DataState awaiting(HighWaterMarks.Mark mark) {
         return new DataState(validity, completeness, startVerified, mark);
     }
@@ -62,7 +65,10 @@ public record DataState(
         return validity == DataValidity.VALID;
     }
 
-    /** True if the member has everything that it ever acknowledged, as far as is known. Only such a replica counts for the lossless proof. */
+    /**
+     * True if the member has everything that it ever acknowledged, as far as is known. Only such a replica counts for
+     * the lossless proof.
+     */
     public boolean isComplete() {
         return completeness == Completeness.COMPLETE;
     }

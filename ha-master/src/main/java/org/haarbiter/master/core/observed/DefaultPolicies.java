@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  * @param streamed the policy for groups whose members consume writes from a message stream, such as Elasticsearch
  *     clusters
  * @param adoption whether groups are adopted without a command
- * @param namesRebuild true if an operator has chosen the rebuild policy of {@code semiSync}; see {@link GroupSnapshot#policyOnAdoption}
+ * @param namesRebuild true if an operator has chosen the rebuild policy of {@code semiSync}; see
+ *     {@link GroupSnapshot#policyOnAdoption}
  */
 public record DefaultPolicies(
         Policy semiSync, Policy asynchronous, Policy streamed, AdoptionMode adoption, boolean namesRebuild) {

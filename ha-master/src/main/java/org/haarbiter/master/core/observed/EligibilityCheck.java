@@ -25,8 +25,8 @@ public final class EligibilityCheck {
     private EligibilityCheck() {}
 
     /**
-     * True if no operator, no agent setting and no server setting forbids the member's promotion. The server's settings may have changed
-     * since it joined.
+     * True if no operator, no agent setting and no server setting forbids the member's promotion. The server's settings
+     * may have changed since it joined.
      */
     public static boolean isElectable(GroupSnapshot snapshot, Member member) {
         return ineligibleReason(snapshot, member) == null;
@@ -129,8 +129,8 @@ public final class EligibilityCheck {
     }
 
     /**
-     * Why a member with a new address cannot be promoted, even by an operator; null if it has none. Replicas and DNS would go to the old
-     * address, so the new primary would get neither clients nor acknowledgements.
+     * Why a member with a new address cannot be promoted, even by an operator; null if it has none. Replicas and DNS
+     * would go to the old address, so the new primary would get neither clients nor acknowledgements.
      */
     public static @Nullable String unconfirmedAddress(GroupSnapshot snapshot, String name) {
         ReceivedReport lastReport = snapshot.reportOf(name);

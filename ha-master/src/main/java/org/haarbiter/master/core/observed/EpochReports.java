@@ -22,18 +22,23 @@ import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Compares the stamps that a group's agents report with the log. A restored log carries no marker, so every master process starts by
- * assuming that its log may be outdated. Agents that have not reached their server count too, as does every node of an Elasticsearch
- * cluster. Confined to the arbiter's thread.
+ * Compares the stamps that a group's agents report with the log. A restored log carries no marker, so every master
+ * process starts by assuming that its log may be outdated. Agents that have not reached their server count too, as does
+ * every node of an Elasticsearch cluster. Confined to the arbiter's thread.
  */
 public final class EpochReports {
-    /** No log issues a higher epoch. Higher reports are ignored, so that a faulty agent cannot make the epoch overflow. */
+    /**
+     * No log issues a higher epoch. Higher reports are ignored, so that a faulty agent cannot make the epoch overflow.
+     */
     public static final long MAX_EPOCH = 1L << 53;
 
     /** The highest epoch that counts without a signature. A group that is adopted above it still has epochs left. */
     private static final long MAX_UNVERIFIED_EPOCH = MAX_EPOCH / 2;
 
-    /** How far an unverified epoch can raise that of an adoption above the verified ones: more than any group switches in its life. */
+    /**
+     * How far an unverified epoch can raise that of an adoption above the verified ones: more than any group switches
+     * in its life.
+     */
     private static final long MAX_UNVERIFIED_LEAD = 1L << 20;
 
     private static final class AgentStamp {
@@ -73,7 +78,10 @@ public final class EpochReports {
             return isReleasedAfter(group) && release.isAfter(stamp);
         }
 
-        /** A forged stamp must not outlive the agent's recovery, or it would block the group once that member is promoted. */
+        /**
+         * A forged stamp must not outlive the agent's recovery, or it would block the group once that member is
+         * promoted.
+         */
         void dropClaimsAbove(EpochStamp reported) {
             if (!stampAuthentic && stamp.isAfter(reported)) {
                 stamp = EpochStamp.NONE;
@@ -248,7 +256,10 @@ public final class EpochReports {
         return stamps.getOrDefault(member, EpochStamp.NONE).epoch() > 0;
     }
 
-    /** The newest stamp of each member that has reported since this master started; {@link EpochStamp#NONE} if it has none. */
+    /**
+     * The newest stamp of each member that has reported since this master started; {@link EpochStamp#NONE} if it has
+     * none.
+     */
     public SortedMap<String, EpochStamp> stamps() {
         return byMember(agents.values(), agent -> agent.stamp);
     }
@@ -309,12 +320,17 @@ public final class EpochReports {
         return members;
     }
 
-    /** As {@link #withoutAuthenticStamp}, but empty if no member has one, as when the masters have another secret or none. */
+    /**
+     * As {@link #withoutAuthenticStamp}, but empty if no member has one, as when the masters have another secret or
+     * none.
+     */
     public SortedSet<String> outsiders() {
         return hasAuthenticStamp() ? withoutAuthenticStamp() : Collections.emptySortedSet();
     }
 
-    /** The newest stamp of a member that is not one of the {@link #outsiders}; {@link EpochStamp#NONE} if there is none. */
+    /**
+     * The newest stamp of a member that is not one of the {@link #outsiders}; {@link EpochStamp#NONE} if there is none.
+     */
     public EpochStamp newestOfMembers() {
         SortedMap<String, EpochStamp> stamps = stamps();
         stamps.keySet().removeAll(outsiders());
@@ -326,8 +342,9 @@ public final class EpochReports {
     }
 
     /**
-     * True if the masters authenticate agents, and this member, or any if null, has an authentic stamp above this epoch. A stamp from
-     * before an authentic release proves nothing: its agent has missed the release, or replays the stamp.
+     * True if the masters authenticate agents, and this member, or any if null, has an authentic stamp above this
+     * epoch. A stamp from before an authentic release proves nothing: its agent has missed the release, or replays the
+     * stamp.
      */
     public boolean provesEpochAbove(long epoch, @Nullable String member) {
         List<AgentStamp> all = agents.values();
@@ -345,7 +362,9 @@ public final class EpochReports {
                 && authenticator.secretId().equals(group.history().stamps().secretId());
     }
 
-    /** True if the log has another secret for the group, and no member can have a stamp from it that is still unknown. */
+    /**
+     * True if the log has another secret for the group, and no member can have a stamp from it that is still unknown.
+     */
     public boolean allHaveNewSecret(Group group) {
         return !authenticator.secretId().isEmpty()
                 && !isSecretKnown(group)
@@ -368,9 +387,9 @@ public final class EpochReports {
     }
 
     /**
-     * An unverified stamp may be forged, or come from masters with another secret or none. To ignore an honest one could
-     * leave two writers, and to count a forged one lets a replica have the primary fenced. So a member's stamp is ignored
-     * only if the log is confirmed and has this secret, and it is the only such stamp and not the primary's.
+     * An unverified stamp may be forged, or come from masters with another secret or none. To ignore an honest one
+     * could leave two writers, and to count a forged one lets a replica have the primary fenced. So a member's stamp is
+     * ignored only if the log is confirmed and has this secret, and it is the only such stamp and not the primary's.
      */
     private List<AgentStamp> agentsAheadOfLog(Group group) {
         List<AgentStamp> ahead = new ArrayList<>();

@@ -47,8 +47,8 @@ import org.jspecify.annotations.Nullable;
  * @param queuedSwitches the number of groups waiting for a slot
  * @param queuedReason the reason why a switch must wait for other groups' switches; null if it need not
  * @param suspectedPartition the reason why failover from the unreachable primary must wait; null if it may proceed
- * @param primaryLostWithLeader whether the primary's silence before this leader's election counts, because it began with
- *     the loss of the previous leader and another master confirms it. Leases always count from the election
+ * @param primaryLostWithLeader whether the primary's silence before this leader's election counts, because it began
+ *     with the loss of the previous leader and another master confirms it. Leases always count from the election
  * @param snapshotOf the snapshot of another group at the same time, built on demand
  * @param observations what this master has observed of the group besides
  * @param leadership since when this master has been the leader and has been receiving heartbeats
@@ -93,7 +93,10 @@ public record GroupSnapshot(
      */
     private static final long FIRST_WRITES_ASYNC_NANOS = Nanos.ofMillis(30);
 
-    /** Time allowed for each other failover in progress. The entries that follow a promotion would take CPU time from it. */
+    /**
+     * Time allowed for each other failover in progress. The entries that follow a promotion would take CPU time from
+     * it.
+     */
     private static final long OTHER_FAILOVER_NANOS = Nanos.ofMillis(4);
 
     private static final long MAX_OTHER_FAILOVERS_NANOS = Nanos.ofMillis(1_000);
@@ -106,7 +109,10 @@ public record GroupSnapshot(
 
     private static final long MIN_HEARTBEAT_GAP_NANOS = Nanos.ofMillis(300);
 
-    /** This snapshot as if the last heartbeats of these members were long overdue. It is for forecasts, never for a decision. */
+    /**
+     * This snapshot as if the last heartbeats of these members were long overdue. It is for forecasts, never for a
+     * decision.
+     */
     public GroupSnapshot withSilent(Predicate<String> members) {
         long arrivedNanos = nowNanos - 4 * Nanos.ofMillis(settings.heartbeatTimeoutMillis()) - MIN_HEARTBEAT_GAP_NANOS;
         TreeMap<String, ReceivedReport> aged = new TreeMap<>(reports);
@@ -175,8 +181,9 @@ public record GroupSnapshot(
     }
 
     /**
-     * The policy that the group gets if it is adopted with this protocol. A SQL group that must survive a site is rebuilt automatically unless
-     * an operator has chosen otherwise: the members of a lost site may return with unacknowledged commits, and would stay out of the group.
+     * The policy that the group gets if it is adopted with this protocol. A SQL group that must survive a site is
+     * rebuilt automatically unless an operator has chosen otherwise: the members of a lost site may return with
+     * unacknowledged commits, and would stay out of the group.
      */
     public Policy policyOnAdoption(ReplicationProtocol kind) {
         return withRebuildDefault(
@@ -187,8 +194,8 @@ public record GroupSnapshot(
     }
 
     /**
-     * The policy that the masters' settings would give the adopted group now. It does not depend on which members are reachable. A rebuild
-     * erases data, so manual rebuilds stay manual unless those settings name the policy.
+     * The policy that the masters' settings would give the adopted group now. It does not depend on which members are
+     * reachable. A rebuild erases data, so manual rebuilds stay manual unless those settings name the policy.
      */
     public Policy defaultPolicy() {
         ReplicationProtocol kind = adopted().protocol();
@@ -216,7 +223,10 @@ public record GroupSnapshot(
         return reports.get(member);
     }
 
-    /** The new addresses that reachable members of the adopted group report, and that no operator has confirmed yet; by member. */
+    /**
+     * The new addresses that reachable members of the adopted group report, and that no operator has confirmed yet; by
+     * member.
+     */
     public SortedMap<String, HostPort> unconfirmedAddresses() {
         TreeMap<String, HostPort> addresses = new TreeMap<>();
         for (Member member : adopted().members().values()) {
@@ -228,7 +238,10 @@ public record GroupSnapshot(
         return addresses;
     }
 
-    /** The arguments of {@code hactl member confirm-address} for a member. Several are confirmed together, since members may have swapped. */
+    /**
+     * The arguments of {@code hactl member confirm-address} for a member. Several are confirmed together, since members
+     * may have swapped.
+     */
     public String confirmScope(String member) {
         return name + (unconfirmedAddresses().size() > 1 ? "" : " " + member);
     }
@@ -250,8 +263,9 @@ public record GroupSnapshot(
     }
 
     /**
-     * The time from which the member's next heartbeat is overdue: just over the default interval after its last one, or a tenth more than its
-     * longest recent gap, of which at most half a heartbeat timeout counts. That is too little evidence on its own.
+     * The time from which the member's next heartbeat is overdue: just over the default interval after its last one, or
+     * a tenth more than its longest recent gap, of which at most half a heartbeat timeout counts. That is too little
+     * evidence on its own.
      */
     public long overdueNanos(String member) {
         ReceivedReport lastReport = reports.get(member);
@@ -341,7 +355,8 @@ public record GroupSnapshot(
     }
 
     /**
-     * The member's {@link #runningReport} if it was fenced or sealed at this epoch, receives nothing, and has valid data; otherwise null.
+     * The member's {@link #runningReport} if it was fenced or sealed at this epoch, receives nothing, and has valid
+     * data; otherwise null.
      */
     public @Nullable ReceivedReport sealedReport(@Nullable String member) {
         ReceivedReport lastReport = member == null ? null : runningReport(member);
@@ -360,8 +375,9 @@ public record GroupSnapshot(
     }
 
     /**
-     * True if the agents enforce roles already, so that the primary needs leases: the masters have lost their log, or the group has moved
-     * here. A writable server whose agent has never had a role is not taken over because of another agent's leftover state.
+     * True if the agents enforce roles already, so that the primary needs leases: the masters have lost their log, or
+     * the group has moved here. A writable server whose agent has never had a role is not taken over because of another
+     * agent's leftover state.
      */
     public boolean isAlreadyManaged() {
         if (epochs.provesEpochAbove(state.lastEpochOf(name), null)) {
@@ -438,7 +454,10 @@ public record GroupSnapshot(
                 && (primary == null || primary.report().server().cause() == StateCause.OTHER);
     }
 
-    /** The consecutive failover count that an automatic failover with this trigger would have now. Hangs and crashes do not add up. */
+    /**
+     * The consecutive failover count that an automatic failover with this trigger would have now. Hangs and crashes do
+     * not add up.
+     */
     public int nextFailoverCount(Trigger trigger) {
         ConsecutiveFailovers failovers = adopted().history().consecutiveFailovers();
         boolean countExpired =

@@ -137,7 +137,10 @@ public final class HeartbeatFilter {
         return duplicate ? Admission.REJECT : Admission.DEFER;
     }
 
-    /** True if the reporting member is a single server, and the log has this address for it or this process as the primary. */
+    /**
+     * True if the reporting member is a single server, and the log has this address for it or this process as the
+     * primary.
+     */
     private static boolean matchesLog(@Nullable Group group, MemberReport report, HostPort address, String instance) {
         if (group == null || report.node() != null) {
             return false;

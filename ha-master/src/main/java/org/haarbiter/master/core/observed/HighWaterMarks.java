@@ -56,7 +56,10 @@ public final class HighWaterMarks {
     private final TreeMap<String, TrackedMember> members = new TreeMap<>();
     private final long heartbeatTimeoutNanos;
 
-    /** When a primary was last seen to advance. A mark that is much older says nothing about what its member acknowledged since. */
+    /**
+     * When a primary was last seen to advance. A mark that is much older says nothing about what its member
+     * acknowledged since.
+     */
     private long lastWriteNanos = Long.MIN_VALUE;
 
     public HighWaterMarks(long heartbeatTimeoutNanos) {
@@ -199,8 +202,9 @@ public final class HighWaterMarks {
     }
 
     /**
-     * True if the member was promoted after its mark, or has everything that the primary had after the member fell below its mark. The
-     * rest of the mark, such as errant transactions, is not part of the group's history and never comes back.
+     * True if the member was promoted after its mark, or has everything that the primary had after the member fell
+     * below its mark. The rest of the mark, such as errant transactions, is not part of the group's history and never
+     * comes back.
      */
     private boolean isCurrent(
             TrackedMember tracked, Group group, ReceivedReport received, @Nullable ReceivedReport primary) {

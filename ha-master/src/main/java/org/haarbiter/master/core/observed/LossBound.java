@@ -91,8 +91,8 @@ public final class LossBound {
     }
 
     /**
-     * When the writes of a primary ended whose exit or restart was first reported at this time. A report that arrives while a failover waits
-     * for it must not rule out the replicas that would have replaced it had it stayed away.
+     * When the writes of a primary ended whose exit or restart was first reported at this time. A report that arrives
+     * while a failover waits for it must not rule out the replicas that would have replaced it had it stayed away.
      */
     private long processEndNanos(long reportedNanos) {
         boolean awaited = snapshot.adopted().phase() instanceof Phase.Sealing sealing

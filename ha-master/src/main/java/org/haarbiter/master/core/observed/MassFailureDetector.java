@@ -94,15 +94,18 @@ public final class MassFailureDetector {
     }
 
     /**
-     * Lets the confirmations received so far count. Called before all groups are evaluated, normally one tick after the query.
-     * The other masters thus have time to contradict, and the confirmed groups fail over in priority order.
+     * Lets the confirmations received so far count. Called before all groups are evaluated, normally one tick after the
+     * query. The other masters thus have time to contradict, and the confirmed groups fail over in priority order.
      */
     public void acceptConfirmations() {
         accepted.clear();
         accepted.putAll(responses);
     }
 
-    /** True if a master in another site has the primary among its {@link PeerLivenessReport#lostPrimaries}, and none reaches it. */
+    /**
+     * True if a master in another site has the primary among its {@link PeerLivenessReport#lostPrimaries}, and none
+     * reaches it.
+     */
     public boolean isConfirmedLost(MemberName primary) {
         return isConfirmed(primary, PeerLivenessReport::lostPrimaries);
     }

@@ -55,7 +55,10 @@ public final class NodeReportAggregator {
     private String electedNode = "";
     private long term;
 
-    /** True if all nodes were down at once, so that they start fenced. After a rolling restart, the cluster is still writable. */
+    /**
+     * True if all nodes were down at once, so that they start fenced. After a rolling restart, the cluster is still
+     * writable.
+     */
     private boolean fullyStopped;
 
     /** The latest report for the whole cluster. */

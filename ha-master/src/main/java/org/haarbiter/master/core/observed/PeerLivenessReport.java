@@ -10,7 +10,8 @@ import java.util.TreeSet;
  * @param queried the queried members that the report covers. A master that has only just started listening covers only
  *     the members that it reaches
  * @param reachable the queried members that the master reaches
- * @param lostPrimaries the queried primaries that timed out while the master received every replica's heartbeats without a gap
+ * @param lostPrimaries the queried primaries that timed out while the master received every replica's heartbeats
+ *     without a gap
  * @param reachableCount the total number of members of adopted groups that the master reaches
  */
 public record PeerLivenessReport(

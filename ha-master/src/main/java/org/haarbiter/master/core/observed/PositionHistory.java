@@ -21,7 +21,10 @@ public final class PositionHistory {
      */
     public static final int MAX_LAG_MILLIS = 2_000;
 
-    /** Under load, a replica without any lag measures three to five heartbeat intervals, because both reports and their probes age. */
+    /**
+     * Under load, a replica without any lag measures three to five heartbeat intervals, because both reports and their
+     * probes age.
+     */
     private static final int UNCERTAIN_INTERVALS = 6;
 
     private static final int MAX_SAMPLES = 128;
@@ -48,8 +51,8 @@ public final class PositionHistory {
     private @Nullable Exit exit;
 
     /**
-     * Records the primary's {@linkplain ReceivedReport#logged position} at the time of a probe. The arrival time is not usable: a heartbeat can be
-     * delayed for the duration of a network outage.
+     * Records the primary's {@linkplain ReceivedReport#logged position} at the time of a probe. The arrival time is not
+     * usable: a heartbeat can be delayed for the duration of a network outage.
      *
      * @param probedNanos a lower bound for the start of the probe; {@link Long#MIN_VALUE} if unknown
      * @param length the length of the position in text form, in characters
@@ -77,7 +80,10 @@ public final class PositionHistory {
         characters = 0;
     }
 
-    /** Records the pause or the exit of the process that was made primary. A possible clone says nothing about that process. */
+    /**
+     * Records the pause or the exit of the process that was made primary. A possible clone says nothing about that
+     * process.
+     */
     public void onPrimaryReport(ReceivedReport primary, Group group) {
         boolean mayBeClone = primary.mayBeClone(group);
         if (mayBeClone || primary.wasRestarted(group)) {
@@ -98,20 +104,27 @@ public final class PositionHistory {
         pausedNanos = fenced ? Math.min(pausedNanos, reportedNanos) : reportedNanos;
     }
 
-    /** When the exit of the group's primary process was first reported; {@link Long#MAX_VALUE} if it was not, or if a later process may have accepted writes. */
+    /**
+     * When the exit of the group's primary process was first reported; {@link Long#MAX_VALUE} if it was not, or if a
+     * later process may have accepted writes.
+     */
     long exitNanos(Group group) {
         Exit last = exit;
         return last != null && last.instance().equals(group.primaryInstance()) ? last.nanos() : Long.MAX_VALUE;
     }
 
-    /** For how long since its last position the primary is known to have executed no write. No replica falls behind meanwhile. */
+    /**
+     * For how long since its last position the primary is known to have executed no write. No replica falls behind
+     * meanwhile.
+     */
     public long pausedNanos() {
         return pausedNanos;
     }
 
     /**
-     * Records what an SQL replica of the primary shows while the primary's own position is overdue, as when its disk hangs. A source sends a
-     * replication heartbeat only if it has nothing else to send, so contact without new data shows that the replica has everything.
+     * Records what an SQL replica of the primary shows while the primary's own position is overdue, as when its disk
+     * hangs. A source sends a replication heartbeat only if it has nothing else to send, so contact without new data
+     * shows that the replica has everything.
      */
     public void onReplicaReport(ReceivedReport replica, long overdueNanos) {
         long lastSeenMillis = replica.report().sourceLastSeenMillis();
@@ -129,7 +142,10 @@ public final class PositionHistory {
         }
     }
 
-    /** The time from which the position may be missing writes, not counting a pause of the primary; {@link Long#MIN_VALUE} if unknown. */
+    /**
+     * The time from which the position may be missing writes, not counting a pause of the primary;
+     * {@link Long#MIN_VALUE} if unknown.
+     */
     long lagStartNanos(Position position) {
         long caughtUpNanos = caughtUpNanos(position);
         if (caughtUpNanos == Long.MIN_VALUE) {

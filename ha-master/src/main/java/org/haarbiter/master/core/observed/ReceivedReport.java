@@ -55,7 +55,10 @@ public record ReceivedReport(
         return extra.isEmpty() ? applied.conflictsWith(primary.applied) : extra;
     }
 
-    /** As {@link #errantRelativeTo(ReceivedReport)}, including transactions whose GTIDs the group may have reused since it left this member behind. */
+    /**
+     * As {@link #errantRelativeTo(ReceivedReport)}, including transactions whose GTIDs the group may have reused since
+     * it left this member behind.
+     */
     public Position errantRelativeTo(ReceivedReport primary, Group group) {
         Position fork = group.reusedBeyond(report.member());
         if (fork == null || report.protocol() != group.protocol()) {
@@ -72,7 +75,10 @@ public record ReceivedReport(
                 + " is missing";
     }
 
-    /** True if the group may have given some of this member's GTIDs to other transactions. Its position then proves nothing. */
+    /**
+     * True if the group may have given some of this member's GTIDs to other transactions. Its position then proves
+     * nothing.
+     */
     public boolean hasReusedGtids(Group group) {
         Position fork = group.reusedBeyond(report.member());
         return fork != null && report.protocol() == group.protocol() && !fork.covers(received);
@@ -142,8 +148,8 @@ public record ReceivedReport(
     }
 
     /**
-     * True if the member had contact with its source after this time. The reported age is that at the probe, which may have been long
-     * before the report arrived. Only valid for a report from the current term.
+     * True if the member had contact with its source after this time. The reported age is that at the probe, which may
+     * have been long before the report arrived. Only valid for a report from the current term.
      */
     public boolean sawSourceAfter(long nanos) {
         long ageMillis = report.sourceLastSeenMillis();
@@ -162,15 +168,17 @@ public record ReceivedReport(
                 : received;
     }
 
-    /** True if the member's {@link #comparablePosition} is behind the given one by more than its agent's uncertainty. */
+    /**
+     * True if the member's {@link #comparablePosition} is behind the given one by more than its agent's uncertainty.
+     */
     public boolean isBehind(Position other) {
         return other.countAheadOf(comparablePosition())
                 > (hasPriorPosition() ? report.data().prior().slack() : 0);
     }
 
     /**
-     * True if the member is no longer at its address in the log. The address of an Elasticsearch cluster is valid while any of its nodes
-     * has it, whichever node reports.
+     * True if the member is no longer at its address in the log. The address of an Elasticsearch cluster is valid while
+     * any of its nodes has it, whichever node reports.
      */
     public boolean addressDiffers(Member logged) {
         ClusterNode node = report.node();
@@ -179,16 +187,16 @@ public record ReceivedReport(
     }
 
     /**
-     * True if clients and replicas that are sent to this member would go to a stale address. Never true of an Elasticsearch cluster: its
-     * DNS records follow its nodes, and the loss of one node must not disable a failover.
+     * True if clients and replicas that are sent to this member would go to a stale address. Never true of an
+     * Elasticsearch cluster: its DNS records follow its nodes, and the loss of one node must not disable a failover.
      */
     public boolean hasMovedFrom(Member logged) {
         return report.node() == null && addressDiffers(logged);
     }
 
     /**
-     * The transactions that this current or former primary had written to its log when it was probed, whether their commits had completed
-     * or not. No replica can have acknowledged any other write of this server before that probe.
+     * The transactions that this current or former primary had written to its log when it was probed, whether their
+     * commits had completed or not. No replica can have acknowledged any other write of this server before that probe.
      */
     public Position logged() {
         String waiting = report.ackStatus().waitingCommits();
@@ -200,7 +208,9 @@ public record ReceivedReport(
         return report.protocol().parse(report.ackStatus().cancelledUpTo());
     }
 
-    /** True if this former primary may have told clients of commits that had no ack, and that the other member lacks. */
+    /**
+     * True if this former primary may have told clients of commits that had no ack, and that the other member lacks.
+     */
     public boolean hasCancelledCommitsMissingFrom(ReceivedReport other) {
         return report.protocol() == other.report.protocol() && !other.received.covers(cancelledUpTo());
     }
@@ -217,8 +227,8 @@ public record ReceivedReport(
      * The transactions of the group's history that this member wrote as a primary, if it has lost some that it cannot
      * fetch again, as after a restore; otherwise null. It must then be rebuilt.
      *
-     * @param source the report of the member to replicate from; null if there is none. After an accepted data loss, it may have
-     *     earlier primaries' writes that the minimum position lacks
+     * @param source the report of the member to replicate from; null if there is none. After an accepted data loss, it
+     *     may have earlier primaries' writes that the minimum position lacks
      */
     public @Nullable Position lostOwnWrites(@Nullable ReceivedReport source, Group group) {
         return group.protocol().refetchesOwnWritesWithAcks() ? null : missingOwnWrites(source, group);
@@ -250,7 +260,9 @@ public record ReceivedReport(
         return received.covers(own) ? null : own;
     }
 
-    /** Why this member cannot catch up from the source without a rebuild, as a predicate of its name; null if it can. */
+    /**
+     * Why this member cannot catch up from the source without a rebuild, as a predicate of its name; null if it can.
+     */
     public @Nullable String catchUpBlocker(ReceivedReport source, Group group) {
         if (missesPurgedFrom(source)) {
             return "is missing transactions that " + source.report.member() + " has purged";
@@ -264,8 +276,8 @@ public record ReceivedReport(
     }
 
     /**
-     * True if a SQL member of a group with data has lost all of it, as with a new disk. The binary logs of its source may not begin where the
-     * data does, even if none was purged.
+     * True if a SQL member of a group with data has lost all of it, as with a new disk. The binary logs of its source
+     * may not begin where the data does, even if none was purged.
      */
     public boolean isWiped(Group group) {
         return group.protocol().gtidBased()
@@ -299,12 +311,18 @@ public record ReceivedReport(
                 && report.ackStatus().requiresFewerThan(group.requiredAcks());
     }
 
-    /** True if the member's agent cannot tell without a {@link CommitBarrier} that its server has everything that it acknowledged. */
+    /**
+     * True if the member's agent cannot tell without a {@link CommitBarrier} that its server has everything that it
+     * acknowledged.
+     */
     public boolean needsBarrier() {
         return !report.data().historyComplete() || report.data().unconfirmedStart();
     }
 
-    /** How long this primary has had too few sync replicas, or a commit has waited, in ns; 0 while its report still shows a fence. */
+    /**
+     * How long this primary has had too few sync replicas, or a commit has waited, in ns; 0 while its report still
+     * shows a fence.
+     */
     public long blockedNanos(long nowNanos) {
         if (!report.writable()) {
             return 0;
@@ -321,8 +339,8 @@ public record ReceivedReport(
     }
 
     /**
-     * True if a newly started server reports from another address than the member's. The original may still be running out of the masters'
-     * reach, so sealing or fencing this server proves nothing.
+     * True if a newly started server reports from another address than the member's. The original may still be running
+     * out of the masters' reach, so sealing or fencing this server proves nothing.
      */
     public boolean mayBeClone(Group group) {
         Member member = group.members().get(report.member());

@@ -36,7 +36,10 @@ public record RuleSettings(
         HookTimeouts hooks,
         RebuildLimits rebuilds,
         StampAuthenticator stamps) {
-    /** The time from the kill of an agent to the first heartbeat of the next one. With the stop hook, it was measured at 2.6 s. */
+    /**
+     * The time from the kill of an agent to the first heartbeat of the next one. With the stop hook, it was measured at
+     * 2.6 s.
+     */
     private static final long AGENT_RESTART_MILLIS = 3_000;
 
     /** Uses the default limits on automatic rebuilds, and authenticates no agent. */
@@ -81,7 +84,10 @@ public record RuleSettings(
             int adoptionDelayMillis,
             int syncReplicaTimeoutMillis,
             int heartbeatIntervalMillis) {
-        /** How long a sync replica may fail before another takes its place, in ns. Commits then continue within the timeout. */
+        /**
+         * How long a sync replica may fail before another takes its place, in ns. Commits then continue within the
+         * timeout.
+         */
         public long standInDelayNanos() {
             return Nanos.ofMillis(syncReplicaTimeoutMillis) / 2;
         }
@@ -133,16 +139,16 @@ public record RuleSettings(
     }
 
     /**
-     * How long a group that can lose writes waits for an unreachable primary. After a pause as long as the lease, its next heartbeat may
-     * still wait for TCP's retransmission.
+     * How long a group that can lose writes waits for an unreachable primary. After a pause as long as the lease, its
+     * next heartbeat may still wait for TCP's retransmission.
      */
     public long returnTimeoutMillis() {
         return (long) leaseMillis + heartbeatTimeoutMillis;
     }
 
     /**
-     * How long after the last heartbeat such a group selects another primary. A watchdog cannot tell a paused host from a hung agent, and
-     * kills the agent as it resumes, so that only the next one reports.
+     * How long after the last heartbeat such a group selects another primary. A watchdog cannot tell a paused host from
+     * a hung agent, and kills the agent as it resumes, so that only the next one reports.
      */
     public long returnTimeoutMillis(WatchdogStatus watchdog) {
         return returnTimeoutMillis() + (watchdog.killsHungAgent() ? AGENT_RESTART_MILLIS : 0);

@@ -57,8 +57,8 @@ public final class UnconnectedAgents {
     }
 
     /**
-     * The clusters in which a running node has rejected its agent since this time. That agent can neither fence nor kill it, because only
-     * a login identifies its process.
+     * The clusters in which a running node has rejected its agent since this time. That agent can neither fence nor
+     * kill it, because only a login identifies its process.
      */
     public List<String> lockedOutClustersSince(long nanos) {
         return lockedOutNanos.entrySet().stream()

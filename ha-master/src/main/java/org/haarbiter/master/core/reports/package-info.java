@@ -1,4 +1,7 @@
-/** The replicated state of the scheduled reports. Its log entries are in {@code state}, because {@code LogEntry} is sealed. */
+/**
+ * The replicated state of the scheduled reports. Its log entries are in {@code state}, because {@code LogEntry} is
+ * sealed.
+ */
 @NullMarked
 package org.haarbiter.master.core.reports;
 

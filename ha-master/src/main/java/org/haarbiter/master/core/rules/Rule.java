@@ -35,17 +35,22 @@ import org.jspecify.annotations.Nullable;
  * <p>Safety depends on the order in these ways, which {@code RuleOrderTest} checks:
  *
  * <ol>
- *   <li>{@link #ADOPT}, {@link #LOG_OUTDATED} and {@link #RELEASE} come first: they decide whether these masters may act at all.
- *   <li>What weakens the lossless proof is logged before the proof is used: {@link #UNMANAGED_ACKS} and {@link #COMMITS_CANCELLED} before
- *       any selection, and {@link #ACKS_DRIFTED} before the failover of a steady group.
+ *   <li>{@link #ADOPT}, {@link #LOG_OUTDATED} and {@link #RELEASE} come first: they decide whether these masters may
+ *       act at all.
+ *   <li>What weakens the lossless proof is logged before the proof is used: {@link #UNMANAGED_ACKS} and
+ *       {@link #COMMITS_CANCELLED} before any selection, and {@link #ACKS_DRIFTED} before the failover of a steady
+ *       group.
  *   <li>{@link #SHARD_ELECTED} precedes {@link #SHARD_ELECTION}, so that no election starts after one has succeeded.
- *   <li>{@link #REBUILD_STOPPED} precedes the rules that block for a switch or a pause, because both must stop a rebuild.
- *   <li>{@link #DRAIN_LOST} precedes {@link #SELECT_SWITCHOVER_CANDIDATE}, because a restarted primary may report an older position.
- *   <li>The rules of a switch block until it ends, so those from {@link #ACKS_DRIFTED} on see only a steady group, or a shard
- *       whose primary is already elected.
+ *   <li>{@link #REBUILD_STOPPED} precedes the rules that block for a switch or a pause, because both must stop a
+ *       rebuild.
+ *   <li>{@link #DRAIN_LOST} precedes {@link #SELECT_SWITCHOVER_CANDIDATE}, because a restarted primary may report an
+ *       older position.
+ *   <li>The rules of a switch block until it ends, so those from {@link #ACKS_DRIFTED} on see only a steady group, or a
+ *       shard whose primary is already elected.
  *   <li>{@link #PAUSED} precedes every automatic action that a pause stops.
  *   <li>A failed primary is replaced before members are compared with it, from {@link #MEMBER_OUT_OF_SYNC} on.
- *   <li>{@link #MEMBER_JOINS} precedes {@link #MEMBER_RESYNC} and {@link #MEMBER_REBUILD}, so no member is erased that could join.
+ *   <li>{@link #MEMBER_JOINS} precedes {@link #MEMBER_RESYNC} and {@link #MEMBER_REBUILD}, so no member is erased that
+ *       could join.
  * </ol>
  */
 public enum Rule {

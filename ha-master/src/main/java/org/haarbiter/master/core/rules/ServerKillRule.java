@@ -8,7 +8,10 @@ import org.haarbiter.master.core.rules.verdict.Verdict.Fire;
 import org.haarbiter.master.core.rules.verdict.Verdict.Skip;
 import org.haarbiter.master.core.state.MemberEntries.ServerKilled;
 
-/** Records the kills that agents report. It precedes the rules of a switch and of a pause, which may block indefinitely. Stateless. */
+/**
+ * Records the kills that agents report. It precedes the rules of a switch and of a pause, which may block indefinitely.
+ * Stateless.
+ */
 final class ServerKillRule {
     private ServerKillRule() {}
 

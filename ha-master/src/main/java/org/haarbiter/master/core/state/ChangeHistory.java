@@ -72,7 +72,8 @@ public record ChangeHistory(List<Change> entries, @Nullable Pause freeze) {
     }
 
     /**
-     * The reason why a change cannot be undone in this state; null if it can. The reverse command may still be rejected.
+     * The reason why a change cannot be undone in this state; null if it can. The reverse command may still be
+     * rejected.
      */
     public @Nullable String undoProblem(long id, ClusterState state) {
         Change change = find(id);

@@ -19,7 +19,8 @@ import org.pcollections.TreePMap;
 /**
  * The replicated state. Immutable; identical on every master at the same log index.
  *
- * @param formatVersion the active format version, which limits what the log and this state may contain; 0 before the first entry
+ * @param formatVersion the active format version, which limits what the log and this state may contain; 0 before the
+ *     first entry
  * @param groups the adopted groups, by name
  * @param changes the operators' latest changes, and the change freeze
  * @param fleetPause the pause of every group; null if there is none
@@ -468,7 +469,10 @@ public record ClusterState(
         return map instanceof TreePMap<String, V> persistentMap ? persistentMap : TreePMap.from(map);
     }
 
-    /** True if a fleet or site pause, the freeze, an acknowledgement or the stage of an evacuation has changed. These affect many groups. */
+    /**
+     * True if a fleet or site pause, the freeze, an acknowledgement or the stage of an evacuation has changed. These
+     * affect many groups.
+     */
     @SuppressWarnings("ReferenceEquality")
     public boolean overridesDifferFrom(ClusterState before) {
         return !Objects.equals(fleetPause, before.fleetPause)

@@ -13,8 +13,8 @@ public final class ConfigEntries {
     sealed interface AtAnyEpoch extends LogEntry.AtAnyEpoch {}
 
     /**
-     * The first leader of an empty log supplies its format version, and the initial settings from its file. It is not audited: a state without events counts as
-     * empty, and its backups must not displace those of a lost log.
+     * The first leader of an empty log supplies its format version, and the initial settings from its file. It is not
+     * audited: a state without events counts as empty, and its backups must not displace those of a lost log.
      */
     @LogEntry.Kind("config-initialized")
     public record Initialized(int formatVersion, SortedMap<String, String> settings, long timestampMillis)

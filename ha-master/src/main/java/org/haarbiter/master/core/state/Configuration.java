@@ -5,12 +5,13 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 
 /**
- * The shared settings and the users. No entry interprets a setting, so a master applies the log whether or not it can use the values.
- * There is no secret: settings name files, and users have hashes. Immutable.
+ * The shared settings and the users. No entry interprets a setting, so a master applies the log whether or not it can
+ * use the values. There is no secret: settings name files, and users have hashes. Immutable.
  *
  * @param version the number of changes of {@code settings}; 0 until the first leader has logged its initial ones
  * @param settings the values of a {@code SettingsDocument}
- * @param initialSettings the settings of version 1, which tell an unchanged file from one that an operator has edited in vain
+ * @param initialSettings the settings of version 1, which tell an unchanged file from one that an operator has edited
+ *     in vain
  * @param leaderSettings the values from the leader's own file that must be the same on every master, such as the timing
  * @param users the users, by name
  */

@@ -68,7 +68,10 @@ public final class EnrollmentEntries {
     public record CertificateIssued(Enrollments.Holder holder, String token, String source, long timestampMillis)
             implements AtAnyEpoch {
 
-        /** The group in which a use of this token accepts a member; null for none. A token accepts once, so it cannot undo a removal. */
+        /**
+         * The group in which a use of this token accepts a member; null for none. A token accepts once, so it cannot
+         * undo a removal.
+         */
         public static @Nullable Group acceptingGroup(ClusterState state, String tokenId) {
             Enrollments.Token token = state.enrollments().tokens().get(tokenId);
             if (token == null || token.member().isEmpty() || token.usesLeft() <= 0) {
@@ -77,7 +80,10 @@ public final class EnrollmentEntries {
             return state.group(token.group());
         }
 
-        /** Why this holder must not get a certificate with the token of this ID, or by a renewal if that is empty; null if it may. */
+        /**
+         * Why this holder must not get a certificate with the token of this ID, or by a renewal if that is empty; null
+         * if it may.
+         */
         public static @Nullable String rejection(ClusterState state, Enrollments.Holder holder, String tokenId) {
             Enrollments enrollments = state.enrollments();
             String conflict = enrollments.conflict(holder);
@@ -143,7 +149,10 @@ public final class EnrollmentEntries {
         }
     }
 
-    /** An admin has accepted the pending agent with this key and these hosts. In an adopted group, that also accepts it as a member. */
+    /**
+     * An admin has accepted the pending agent with this key and these hosts. In an adopted group, that also accepts it
+     * as a member.
+     */
     @LogEntry.Kind("agent-accepted")
     public record AgentAccepted(Enrollments.Holder holder, String actor, String reason, long timestampMillis)
             implements AtAnyEpoch {

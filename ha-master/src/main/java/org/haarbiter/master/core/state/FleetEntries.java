@@ -211,7 +211,8 @@ public final class FleetEntries {
     }
 
     /**
-     * The primary of an observed group has failed, and an adopted group would have failed over. Only the audit log changes.
+     * The primary of an observed group has failed, and an adopted group would have failed over. Only the audit log
+     * changes.
      *
      * @param evidence each member's last report
      */

@@ -76,20 +76,20 @@ public record Group(
      *     since stays fenced
      * @param requiredAcks a lower bound on the acks that each commit of the primary has waited for; 0 if unknown. The
      *     lossless proof relies on this number
-     * @param minPosition the position that every candidate of a lossless group must have: the last candidate's position when
-     *     it was selected. Otherwise a write that only the last candidate had would be lost if it died before
+     * @param minPosition the position that every candidate of a lossless group must have: the last candidate's position
+     *     when it was selected. Otherwise a write that only the last candidate had would be lost if it died before
      *     replicating it. It is raised for writes that fewer than {@code requiredAcks} replicas may have. See also
      *     {@link UnfinishedSwitch#waitingPosition}
      * @param earlierHistories Redis positions, at most one per member, of histories that the primary continued when it
      *     was selected, although its own position no longer named them. A replica that is still on one of them has
      *     received nothing since. Empty for other engines
      * @param peers the members whose agents must all renew the lease when the primary runs without masters. Every peer
-     *     list that its agent may be using includes them, so a denial by any one of them ends the lease. Empty until that agent has confirmed
-     *     a list; without a list there is no peer lease
+     *     list that its agent may be using includes them, so a denial by any one of them ends the lease. Empty until
+     *     that agent has confirmed a list; without a list there is no peer lease
      * @param unmanagedAcks describes the clients outside the group that may have acknowledged writes which the replicas
      *     are missing; empty if there are none. Otherwise {@code requiredAcks} proves nothing
-     * @param configEpoch in a Redis Cluster shard, the primary's configuration epoch when it was logged; otherwise 0. A claim to the
-     *     shard's slots at a lower epoch is outdated
+     * @param configEpoch in a Redis Cluster shard, the primary's configuration epoch when it was logged; otherwise 0. A
+     *     claim to the shard's slots at a lower epoch is outdated
      */
     public record PrimaryTerm(
             String primary,
@@ -281,7 +281,10 @@ public record Group(
         return replicas;
     }
 
-    /** The names of the members, except those that are still {@linkplain Addition being added} and so prove nothing about the data. */
+    /**
+     * The names of the members, except those that are still {@linkplain Addition being added} and so prove nothing
+     * about the data.
+     */
     public List<String> establishedMembers() {
         return members.values().stream()
                 .filter(member -> member.addition() == null)
@@ -350,12 +353,17 @@ public record Group(
         return maintenance.overrides().fenced().containsKey(member);
     }
 
-    /** The message for a member that needs a rebuild, with the command. The cause is a predicate of the member's name. */
+    /**
+     * The message for a member that needs a rebuild, with the command. The cause is a predicate of the member's name.
+     */
     public String rebuildRequiredMessage(String member, String cause) {
         return member + " " + cause + ": hactl rebuild " + name + " " + member + " --reason ...";
     }
 
-    /** True if the member is a single server that is recorded by host name. A cluster reports its nodes' addresses itself. */
+    /**
+     * True if the member is a single server that is recorded by host name. A cluster reports its nodes' addresses
+     * itself.
+     */
     public boolean isResolvedByLeader(String member) {
         return !protocol.streamed() && !member(member).address().numeric();
     }
@@ -373,7 +381,10 @@ public record Group(
                 member(member).address().port());
     }
 
-    /** The hosts at which a member serves clients: its own address, those of its host name, or those of a cluster's nodes. */
+    /**
+     * The hosts at which a member serves clients: its own address, those of its host name, or those of a cluster's
+     * nodes.
+     */
     public SortedSet<String> hostsOf(String member) {
         return dns.serving()
                 .hosts()
@@ -404,8 +415,8 @@ public record Group(
     }
 
     /**
-     * The number of acks that the primary should wait for: half of the sync replicas, so that the group tolerates the loss
-     * of either one replica or the primary. At least one, and at most what the engine supports. With bounded
+     * The number of acks that the primary should wait for: half of the sync replicas, so that the group tolerates the
+     * loss of either one replica or the primary. At least one, and at most what the engine supports. With bounded
      * durability, an engine that cannot wait rejects writes while no replica is attached.
      */
     public int desiredAcks() {
@@ -713,7 +724,10 @@ public record Group(
         return withWriterHistory(history.writerHistory().withActiveWriter(member, timestampMillis));
     }
 
-    /** The position beyond which this member's GTIDs may have been reused for other transactions; null if none has. See {@link Fork}. */
+    /**
+     * The position beyond which this member's GTIDs may have been reused for other transactions; null if none has. See
+     * {@link Fork}.
+     */
     public @Nullable Position reusedBeyond(String member) {
         Fork fork = history.writerHistory().divergenceOf(member).fork();
         return fork != null && fork.reused() ? protocol.parse(fork.position()) : null;
@@ -728,8 +742,8 @@ public record Group(
 
     /**
      * The part of a member's history that may have been acknowledged, if the group is {@link #isLosslessByAcks}. Each
-     * candidate selection proved that {@link #minPosition} contains the writes that earlier primaries acknowledged, or an
-     * operator accepted the loss. So only the latest primary's writes count beyond the minimum position.
+     * candidate selection proved that {@link #minPosition} contains the writes that earlier primaries acknowledged, or
+     * an operator accepted the loss. So only the latest primary's writes count beyond the minimum position.
      */
     public Position acknowledgedPart(Position position) {
         return history.writerHistory().isKnown()

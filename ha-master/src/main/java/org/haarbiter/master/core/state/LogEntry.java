@@ -14,7 +14,10 @@ import org.jspecify.annotations.Nullable;
  */
 public sealed interface LogEntry permits LogEntry.OfGroup, LogEntry.AtAnyEpoch {
 
-    /** The name of a kind of entry in the log. It never changes, so that a class may be renamed and old logs stay readable. */
+    /**
+     * The name of a kind of entry in the log. It never changes, so that a class may be renamed and old logs stay
+     * readable.
+     */
     @Retention(RetentionPolicy.RUNTIME)
     @Target(ElementType.TYPE)
     @interface Kind {
@@ -96,12 +99,17 @@ public sealed interface LogEntry permits LogEntry.OfGroup, LogEntry.AtAnyEpoch {
     /** The leader's wall clock when the entry was proposed; for display. */
     long timestampMillis();
 
-    /** The entry that takes effect: the wrapped entry of a {@link ChangeEntries.ChangeRequested}, otherwise this one. */
+    /**
+     * The entry that takes effect: the wrapped entry of a {@link ChangeEntries.ChangeRequested}, otherwise this one.
+     */
     default LogEntry unwrapped() {
         return this;
     }
 
-    /** Why an operator's entry would have no effect in this state, for the rejection of the command; null if no reason is known. */
+    /**
+     * Why an operator's entry would have no effect in this state, for the rejection of the command; null if no reason
+     * is known.
+     */
     default @Nullable String conflict(ClusterState state) {
         return null;
     }

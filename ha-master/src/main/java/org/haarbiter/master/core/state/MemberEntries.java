@@ -253,7 +253,9 @@ public final class MemberEntries {
         }
     }
 
-    /** An admin has accepted a new name. The masters no longer ignore its agent, so it can join. Applies in any phase. */
+    /**
+     * An admin has accepted a new name. The masters no longer ignore its agent, so it can join. Applies in any phase.
+     */
     @LogEntry.Kind("member-accepted")
     public record MemberAccepted(
             String group, String member, HostPort address, String actor, String reason, long timestampMillis)
@@ -273,7 +275,8 @@ public final class MemberEntries {
     }
 
     /**
-     * A server becomes a member that is out of sync until its {@link Addition} is complete. An operator may repeat this to confirm it.
+     * A server becomes a member that is out of sync until its {@link Addition} is complete. An operator may repeat this
+     * to confirm it.
      *
      * @param confirmed see {@link Addition#confirmed}
      */
@@ -370,8 +373,8 @@ public final class MemberEntries {
      * An operator has permanently removed a member.
      * Model rule: {@code REMOVAL_LOGS_POSITION}.
      *
-     * @param minPosition the position that every later candidate must have; it contains everything that the member may have
-     *     acknowledged
+     * @param minPosition the position that every later candidate must have; it contains everything that the member may
+     *     have acknowledged
      */
     @LogEntry.Kind("member-removed")
     public record MemberRemoved(
@@ -406,8 +409,9 @@ public final class MemberEntries {
     }
 
     /**
-     * An operator has confirmed new addresses. They change together, so that members can swap addresses, and in any phase, because a
-     * failover may be waiting for them. Nothing changes unless every member is still at its old address.
+     * An operator has confirmed new addresses. They change together, so that members can swap addresses, and in any
+     * phase, because a failover may be waiting for them. Nothing changes unless every member is still at its old
+     * address.
      *
      * @param moves by member
      */

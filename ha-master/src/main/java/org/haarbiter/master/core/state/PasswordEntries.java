@@ -11,17 +11,19 @@ import org.haarbiter.master.core.enrollment.GroupPassword;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The log entries that change a {@link GroupPassword}. They count as entries of no group, so they never delay a decision.
+ * The log entries that change a {@link GroupPassword}. They count as entries of no group, so they never delay a
+ * decision.
  */
 public final class PasswordEntries {
     /** The entries of this file. */
     sealed interface AtAnyEpoch extends LogEntry.AtAnyEpoch {}
 
     /**
-     * A group gets a new password. Its generation follows the clock, so that masters with a restored or an empty log do not repeat one.
+     * A group gets a new password. Its generation follows the clock, so that masters with a restored or an empty log do
+     * not repeat one.
      *
-     * @param newerThan the newest generation that is known to have existed; 0 for none. The entry has no effect if the log
-     *     already has a newer one
+     * @param newerThan the newest generation that is known to have existed; 0 for none. The entry has no effect if the
+     *     log already has a newer one
      */
     @LogEntry.Kind("password-created")
     public record PasswordCreated(String groupName, long newerThan, String actor, String reason, long timestampMillis)
@@ -99,8 +101,8 @@ public final class PasswordEntries {
     }
 
     /**
-     * The group's password with its next step or turn; null if none is due. Replicas that are down catch up later, unless
-     * commits need one of them: its server may still replicate with the old account.
+     * The group's password with its next step or turn; null if none is due. Replicas that are down catch up later,
+     * unless commits need one of them: its server may still replicate with the old account.
      */
     public static @Nullable GroupPassword advanced(ClusterState state, String groupName, List<String> down) {
         GroupPassword password = state.enrollments().passwords().get(groupName);
@@ -116,8 +118,9 @@ public final class PasswordEntries {
     }
 
     /**
-     * The members that a rotation may wait for, in name order: the primary and the replicas that are in sync, unless their keys are
-     * revoked. No commit depends on the others, which catch up when they return. Empty unless the group is adopted.
+     * The members that a rotation may wait for, in name order: the primary and the replicas that are in sync, unless
+     * their keys are revoked. No commit depends on the others, which catch up when they return. Empty unless the group
+     * is adopted.
      */
     public static List<String> requiredMembers(ClusterState state, String groupName) {
         Group group = state.group(groupName);

@@ -131,7 +131,8 @@ public sealed interface Phase {
     }
 
     /**
-     * A replica of a Redis Cluster shard asks its cluster to promote it. The group keeps its primary until a member reports the outcome.
+     * A replica of a Redis Cluster shard asks its cluster to promote it. The group keeps its primary until a member
+     * reports the outcome.
      *
      * @param role the kind of {@linkplain TargetRole#isElection election}
      * @param cluster see {@link org.haarbiter.common.model.report.ShardStatus#cluster}
@@ -144,8 +145,8 @@ public sealed interface Phase {
         }
 
         /**
-         * A group of the same Redis Cluster whose election may still be running; null if there is none. Concurrent elections
-         * compete for one epoch, and the loser may not retry for four node timeouts.
+         * A group of the same Redis Cluster whose election may still be running; null if there is none. Concurrent
+         * elections compete for one epoch, and the loser may not retry for four node timeouts.
          */
         public @Nullable String competitor(ClusterState state) {
             for (Group other : state.groups().values()) {

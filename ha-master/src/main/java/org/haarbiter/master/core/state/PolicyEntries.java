@@ -10,7 +10,10 @@ import org.haarbiter.master.core.state.policy.Durability;
 import org.haarbiter.master.core.state.policy.Policy;
 import org.jspecify.annotations.Nullable;
 
-/** The log entries about a group's guarantees: its policy, its required acks and sync replicas, and its primary's lease peers. */
+/**
+ * The log entries about a group's guarantees: its policy, its required acks and sync replicas, and its primary's lease
+ * peers.
+ */
 public final class PolicyEntries {
     /** The entries of this file that are an {@link LogEntry.AtEpoch}. */
     sealed interface AtEpoch extends LogEntry.AtEpoch {}

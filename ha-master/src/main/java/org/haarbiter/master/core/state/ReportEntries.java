@@ -84,8 +84,8 @@ public final class ReportEntries {
     }
 
     /**
-     * A period without writes that no switch accounts for. The entry belongs to no group, so that it never delays a decision. Times are by
-     * the wall clock.
+     * A period without writes that no switch accounts for. The entry belongs to no group, so that it never delays a
+     * decision. Times are by the wall clock.
      *
      * @param lowerBound true if writes may have stopped earlier
      */

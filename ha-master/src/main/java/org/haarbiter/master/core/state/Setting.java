@@ -17,7 +17,9 @@ public sealed interface Setting {
     /** What the value belongs to, such as {@code policy of shop}. Unique in the state. */
     String subject();
 
-    /** The approximate size in characters. It decides what is evicted, so it must not depend on the wording of messages. */
+    /**
+     * The approximate size in characters. It decides what is evicted, so it must not depend on the wording of messages.
+     */
     default int size() {
         return 200;
     }

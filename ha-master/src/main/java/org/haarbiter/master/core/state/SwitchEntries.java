@@ -169,7 +169,8 @@ public final class SwitchEntries {
      * @param repointedReplica in a switchover, the replica that already replicates from the candidate; null for none
      * @param acceptDataLoss an operator has accepted that acknowledged writes may be lost
      * @param failoverCount the number of the group's consecutive automatic failovers, including this one; 0 if this
-     *     switch {@linkplain Trigger#countsTowardsCooldown does not count}, or follows a planned stop or a hang with a known cause
+     *     switch {@linkplain Trigger#countsTowardsCooldown does not count}, or follows a planned stop or a hang with a
+     *     known cause
      * @param detection how long the primary had served no writes; ignored if this switch supersedes another
      * @param hookAfter true if a hook must run after the switch, even if another leader completes the switch
      * @param evidence the observed state; for the audit log only
@@ -295,7 +296,10 @@ public final class SwitchEntries {
         }
     }
 
-    /** A replica of a Redis Cluster shard may request its election. Has no effect while another election in that cluster may be running. */
+    /**
+     * A replica of a Redis Cluster shard may request its election. Has no effect while another election in that cluster
+     * may be running.
+     */
     @LogEntry.Kind("election-started")
     public record ElectionStarted(
             String group, long epoch, Phase.Electing election, String reason, long timestampMillis) implements AtEpoch {
@@ -412,9 +416,9 @@ public final class SwitchEntries {
         }
 
         /**
-         * True if the same MariaDB process continues, with no more required acks and no fewer sync replicas. The lossless proof then still holds with the
-         * earlier minimum position. A new one would include the waiting commits, which a crash removes, and no member would have it.
-         * See {@link UnfinishedSwitch#waitingPosition}.
+         * True if the same MariaDB process continues, with no more required acks and no fewer sync replicas. The
+         * lossless proof then still holds with the earlier minimum position. A new one would include the waiting
+         * commits, which a crash removes, and no member would have it. See {@link UnfinishedSwitch#waitingPosition}.
          */
         private boolean keepsMinPosition(Group current, Group next) {
             return current.protocol().positionHasWaitingCommits()
@@ -447,8 +451,9 @@ public final class SwitchEntries {
         }
 
         /**
-         * True if this switch changes nothing for a member that an earlier one has left behind: the primary continues with every
-         * acknowledged write that a member has, and the member has not been copying them. It is then irrelevant whether commits waited for acks.
+         * True if this switch changes nothing for a member that an earlier one has left behind: the primary continues
+         * with every acknowledged write that a member has, and the member has not been copying them. It is then
+         * irrelevant whether commits waited for acks.
          */
         private boolean keepsEarlierProof(Group current, String member) {
             return candidate.equals(current.primary())
@@ -458,8 +463,9 @@ public final class SwitchEntries {
         }
 
         /**
-         * True if no member that is left behind can have an acknowledged write that the candidate lacks. That allows erasing such a
-         * member, so it takes more than a proof without loss: the old primary was drained, or its commits waited for the replicas.
+         * True if no member that is left behind can have an acknowledged write that the candidate lacks. That allows
+         * erasing such a member, so it takes more than a proof without loss: the old primary was drained, or its
+         * commits waited for the replicas.
          */
         private boolean leavesNoOnlyCopy(Group current) {
             boolean replicated = current.isLosslessByAcks()
@@ -469,7 +475,9 @@ public final class SwitchEntries {
             return hasAllCopies(current) && (current.phase() instanceof Phase.Draining || replicated);
         }
 
-        /** True if no write is lost, or only writes that no member has, as a restarted MariaDB primary may have lost. */
+        /**
+         * True if no write is lost, or only writes that no member has, as a restarted MariaDB primary may have lost.
+         */
         private boolean hasAllCopies(Group current) {
             return !proof.loss().mayLoseWrites()
                     || (proof.basis() == Proof.Basis.ALL_MEMBERS

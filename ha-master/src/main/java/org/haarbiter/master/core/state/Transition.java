@@ -10,10 +10,12 @@ import org.haarbiter.master.core.state.audit.AuditEvent;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The latest adoption or release of a group: what the operator asked for, and the task that the agents are working on. The next step
- * follows from this record and the agents' reports, so a new leader continues where the old one stopped. Immutable.
+ * The latest adoption or release of a group: what the operator asked for, and the task that the agents are working on.
+ * The next step follows from this record and the agents' reports, so a new leader continues where the old one stopped.
+ * Immutable.
  *
- * @param originalPrimary the primary at the time of the adoption, to which a release returns; empty if the group was never adopted
+ * @param originalPrimary the primary at the time of the adoption, to which a release returns; empty if the group was
+ *     never adopted
  * @param taskId the index of the log entry that assigned {@code assignment}
  * @param restarted the members whose restart was assigned since the request; none is restarted twice
  * @param switchovers the switchovers that were attempted since the request

@@ -96,7 +96,10 @@ public final class TransitionEntries {
         }
     }
 
-    /** The masters no longer manage the group. Its DNS records stay as they are, and its agents restore the servers' settings next. */
+    /**
+     * The masters no longer manage the group. Its DNS records stay as they are, and its agents restore the servers'
+     * settings next.
+     */
     @LogEntry.Kind("group-released")
     public record GroupReleased(String group, long epoch, String actor, long timestampMillis) implements AtAnyEpoch {
 

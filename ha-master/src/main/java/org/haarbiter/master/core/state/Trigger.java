@@ -31,8 +31,8 @@ public enum Trigger {
     }
 
     /**
-     * True if the failover counts towards the cooldown, because the next primary may fail in the same way. An unreachable host does not
-     * count, nor does a restart or a failure during another switch.
+     * True if the failover counts towards the cooldown, because the next primary may fail in the same way. An
+     * unreachable host does not count, nor does a restart or a failure during another switch.
      */
     public boolean countsTowardsCooldown() {
         return this == PRIMARY_DEAD || this == PRIMARY_HUNG || this == PRIMARY_RESET || this == PRIMARY_ISOLATED;

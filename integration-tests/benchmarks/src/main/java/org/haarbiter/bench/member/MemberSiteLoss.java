@@ -32,7 +32,9 @@ public final class MemberSiteLoss {
     private static final int RETURN_SECONDS = 8;
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
-    /** On two cores, reads are sent three times a second and take up to 800 ms, so a shorter failover may contain none. */
+    /**
+     * On two cores, reads are sent three times a second and take up to 800 ms, so a shorter failover may contain none.
+     */
     private static final long MIN_SAMPLED_FAILOVER_MILLIS = 2_500;
 
     /**

@@ -16,7 +16,10 @@ import org.haarbiter.testkit.server.StreamConsumerFactory;
 
 /** Feeds a test cluster with the consumer of {@code member consume}. */
 public final class MemberStreamConsumers implements StreamConsumerFactory {
-    /** Shorter than that of {@code member consume}, because a switch waits for two polls, which would distort measurements of the arbiter. */
+    /**
+     * Shorter than that of {@code member consume}, because a switch waits for two polls, which would distort
+     * measurements of the arbiter.
+     */
     private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
 
     @Override

@@ -28,9 +28,9 @@ import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.testkit.Polling;
 
 /**
- * Clients that move accounts between legacy members and new ones. Each client has its own members and retries each write
- * until it is decided, so it knows exactly what every response and both databases must contain. Requests go to a random
- * instance. Thread-safe.
+ * Clients that move accounts between legacy members and new ones. Each client has its own members and retries each
+ * write until it is decided, so it knows exactly what every response and both databases must contain. Requests go to a
+ * random instance. Thread-safe.
  */
 final class MigrationClients implements AutoCloseable {
     static final int CLIENTS = 4;

@@ -35,10 +35,10 @@ import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.server.SqlServer;
 
 /**
- * Migrates members from PostgreSQL to a managed MySQL group under load, through the shipped commands. During the copy, it
- * kills the copy, a service instance and the MySQL primary, and crashes PostgreSQL. It then cuts over, rolls back, cuts over
- * again, completes the migration and rolls that back too, and compares every row of both databases with what the clients
- * were told.
+ * Migrates members from PostgreSQL to a managed MySQL group under load, through the shipped commands. During the copy,
+ * it kills the copy, a service instance and the MySQL primary, and crashes PostgreSQL. It then cuts over, rolls back,
+ * cuts over again, completes the migration and rolls that back too, and compares every row of both databases with what
+ * the clients were told.
  */
 public final class MigrationScenario {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);

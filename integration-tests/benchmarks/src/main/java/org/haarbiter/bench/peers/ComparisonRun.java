@@ -18,7 +18,10 @@ import org.haarbiter.testkit.workload.HistoryChecker;
 import org.haarbiter.testkit.workload.WriteHistory;
 import org.haarbiter.testkit.workload.WriteHistory.Acknowledgement;
 
-/** Injects one fault into a group's first server under load. Only the clients observe the result, so the run is the same for every system. */
+/**
+ * Injects one fault into a group's first server under load. Only the clients observe the result, so the run is the same
+ * for every system.
+ */
 final class ComparisonRun {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
@@ -37,7 +40,10 @@ final class ComparisonRun {
         POWER_LOSS,
         /** Its host is cut off, together with a second client. */
         PARTITION,
-        /** Its host drops all packets and runs no process for 1 s, like a virtual machine that migrates. No failover is needed. */
+        /**
+         * Its host drops all packets and runs no process for 1 s, like a virtual machine that migrates. No failover is
+         * needed.
+         */
         PAUSE;
 
         String label() {
@@ -50,7 +56,8 @@ final class ComparisonRun {
      *
      * @param outageMillis the longest time between two acknowledged writes of the client that is not cut off
      * @param lost the acknowledged writes that the final primary lacks
-     * @param twoWritersMillis from the first to the last write that an old primary acknowledged after a new one had begun to
+     * @param twoWritersMillis from the first to the last write that an old primary acknowledged after a new one had
+     *     begun to
      * @param failovers how often the primary changed
      * @param oldPrimaryExited true if its server no longer runs, because of the fault or the failover system
      */
@@ -78,7 +85,8 @@ final class ComparisonRun {
     /**
      * Runs one fault.
      *
-     * @throws IllegalStateException if there is a failover before the fault, or the clients do not settle on one primary after it
+     * @throws IllegalStateException if there is a failover before the fault, or the clients do not settle on one
+     *     primary after it
      */
     static Result run(Testbed testbed, ClientRoute.Factory routes, Fault fault) throws Exception {
         ComparisonRun run = new ComparisonRun(testbed);

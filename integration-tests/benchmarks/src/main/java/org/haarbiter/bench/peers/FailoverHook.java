@@ -13,8 +13,8 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.cluster.TestCluster;
 
 /**
- * The script with which MHA and orchestrator redirect clients, as each site writes one. It stores the new primary's address, which the
- * manager's host serves to the clients' {@link ProxyRoute}. It fences nothing.
+ * The script with which MHA and orchestrator redirect clients, as each site writes one. It stores the new primary's
+ * address, which the manager's host serves to the clients' {@link ProxyRoute}. It fences nothing.
  */
 final class FailoverHook implements AutoCloseable {
     private static final int PORT = 13_001;

@@ -13,12 +13,18 @@ import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
 import org.haarbiter.testkit.server.SqlServer;
 import org.haarbiter.testkit.server.TestAccount;
 
-/** The manager of Master High Availability. With GTIDs it needs no SSH. Its script redirects the clients, and fences nothing. */
+/**
+ * The manager of Master High Availability. With GTIDs it needs no SSH. Its script redirects the clients, and fences
+ * nothing.
+ */
 record MhaPeer(boolean tuned) implements PeerSystem {
     private static final String MANAGER = "masterha_manager";
     private static final int DEFAULT_PING_SECONDS = 3;
 
-    /** Runs the manager with its version parser replaced: under Perl 5.22 and newer, that of 0.58 dies on a version of three numbers. */
+    /**
+     * Runs the manager with its version parser replaced: under Perl 5.22 and newer, that of 0.58 dies on a version of
+     * three numbers.
+     */
     private static final String LAUNCHER = """
             use MHA::NodeUtil;
             *MHA::NodeUtil::parse_mysql_major_version = sub { sprintf '%03d%03d', split /[.]/, shift };

@@ -14,7 +14,10 @@ import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
 import org.haarbiter.testkit.server.TestAccount;
 
-/** One orchestrator node with an SQLite backend and automatic recovery. Its hook redirects the clients, and fences nothing. */
+/**
+ * One orchestrator node with an SQLite backend and automatic recovery. Its hook redirects the clients, and fences
+ * nothing.
+ */
 record OrchestratorPeer(boolean tuned) implements PeerSystem {
     private static final int DEFAULT_POLL_SECONDS = 5;
 

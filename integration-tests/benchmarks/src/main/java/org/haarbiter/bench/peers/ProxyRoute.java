@@ -11,8 +11,9 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.Host;
 
 /**
- * Stands in for the proxy of a system that has no client of its own, and is at least as fast as a real one. It follows the primary that the
- * system announces, and then closes all connections to the previous one. While it cannot reach the system, it keeps its primary.
+ * Stands in for the proxy of a system that has no client of its own, and is at least as fast as a real one. It follows
+ * the primary that the system announces, and then closes all connections to the previous one. While it cannot reach the
+ * system, it keeps its primary.
  */
 final class ProxyRoute extends JdbcRoute {
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);

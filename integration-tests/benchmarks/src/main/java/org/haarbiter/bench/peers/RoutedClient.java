@@ -12,7 +12,10 @@ import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.workload.WriteHistory;
 import org.haarbiter.testkit.workload.WriteHistory.Acknowledgement;
 
-/** An application that writes at a fixed rate, only where its {@link ClientRoute} leads. A failed write is not repeated. Thread-safe. */
+/**
+ * An application that writes at a fixed rate, only where its {@link ClientRoute} leads. A failed write is not repeated.
+ * Thread-safe.
+ */
 final class RoutedClient implements AutoCloseable {
     static final int WRITES_PER_SECOND = 200;
 

@@ -12,7 +12,8 @@ import org.haarbiter.testkit.server.TestAccount;
 /**
  * Three Redis Sentinels with a quorum of two.
  *
- * @param minReplicas whether a primary without a replica rejects writes, as under the arbiter. That is safer but slower, so it has its own row
+ * @param minReplicas whether a primary without a replica rejects writes, as under the arbiter. That is safer but
+ *     slower, so it has its own row
  */
 record SentinelPeer(boolean tuned, boolean minReplicas) implements PeerSystem {
     private static final int SENTINELS = 3;

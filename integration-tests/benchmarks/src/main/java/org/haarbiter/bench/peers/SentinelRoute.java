@@ -16,7 +16,9 @@ import redis.clients.jedis.JedisSentinelPool;
 /** The route for Redis, under Sentinel and under the arbiter: the Sentinel pool of Jedis. */
 @SuppressWarnings("deprecation") // JedisSentinelPool is still widely used, and tells which server has answered.
 final class SentinelRoute implements ClientRoute {
-    /** Writers wait this long for a lost server. The default of 2 s would round a short outage up to a multiple of that. */
+    /**
+     * Writers wait this long for a lost server. The default of 2 s would round a short outage up to a multiple of that.
+     */
     private static final int TIMEOUT_MILLIS = 250;
 
     /** The pool logs each step. The reference keeps the level in effect. */

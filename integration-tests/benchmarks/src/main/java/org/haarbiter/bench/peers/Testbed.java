@@ -22,7 +22,10 @@ import org.haarbiter.testkit.server.ServerSpec;
 import org.haarbiter.testkit.server.SqlServer;
 import org.jspecify.annotations.Nullable;
 
-/** The servers of one run, which are the same for every peer of an engine, and the processes that a peer adds. Not thread-safe. */
+/**
+ * The servers of one run, which are the same for every peer of an engine, and the processes that a peer adds. Not
+ * thread-safe.
+ */
 final class Testbed implements AutoCloseable {
     static final int SERVERS = 3;
     static final Duration START_TIMEOUT = Duration.ofSeconds(90);
@@ -117,7 +120,8 @@ final class Testbed implements AutoCloseable {
     /**
      * Starts a MySQL primary with two replicas. A server that restarts is read-only.
      *
-     * @param tuned whether each commit waits for one replica without a timeout, and replicas give up on a silent primary after 1 s
+     * @param tuned whether each commit waits for one replica without a timeout, and replicas give up on a silent
+     *     primary after 1 s
      */
     TestCluster startMysqlReplication(boolean tuned, String... settings) throws IOException, SQLException {
         List<String> lines = new ArrayList<>(List.of(settings));

@@ -11,7 +11,10 @@ import java.util.stream.Stream;
 import org.haarbiter.bench.results.ResultsFile.Run;
 import org.haarbiter.bench.results.ResultsFile.Status;
 
-/** Turns the results file into the generated sections of the documentation. Each method returns a page's sections, in Markdown, by name. */
+/**
+ * Turns the results file into the generated sections of the documentation. Each method returns a page's sections, in
+ * Markdown, by name.
+ */
 public final class Figures {
     /** The faults of the comparison that need a failover. */
     static final List<String> FAILURES = List.of("kill", "power-loss", "partition");

@@ -33,8 +33,8 @@ final class Machine {
     }
 
     /**
-     * Returns the cores in use during the first quiet second, or else during the last one of the wait. The load average cannot tell this,
-     * because it remembers the previous benchmark for minutes.
+     * Returns the cores in use during the first quiet second, or else during the last one of the wait. The load average
+     * cannot tell this, because it remembers the previous benchmark for minutes.
      */
     static double awaitQuiet(Duration timeout) throws IOException, InterruptedException {
         long deadline = System.nanoTime() + timeout.toNanos();

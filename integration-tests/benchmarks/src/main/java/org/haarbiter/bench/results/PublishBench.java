@@ -27,8 +27,9 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /**
- * Measures the published figures. Each round runs every benchmark once, so that a change of the machine's speed affects all alike. It skips
- * those that already have their runs of this commit, so the same command continues after an interruption.
+ * Measures the published figures. Each round runs every benchmark once, so that a change of the machine's speed affects
+ * all alike. It skips those that already have their runs of this commit, so the same command continues after an
+ * interruption.
  */
 @Command(name = "scripts/bench.sh publish", mixinStandardHelpOptions = true)
 public final class PublishBench implements Callable<Integer> {

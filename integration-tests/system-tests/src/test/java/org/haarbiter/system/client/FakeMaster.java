@@ -13,7 +13,10 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.testkit.cluster.TestCluster;
 
-/** Sends the routes that a test chooses, for orders of events that real masters produce only by chance. It ignores its clients' commands. */
+/**
+ * Sends the routes that a test chooses, for orders of events that real masters produce only by chance. It ignores its
+ * clients' commands.
+ */
 final class FakeMaster implements AutoCloseable {
     private final ServerSocket listener;
     private final List<Socket> clients = new ArrayList<>();

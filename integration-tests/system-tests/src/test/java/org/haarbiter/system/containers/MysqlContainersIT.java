@@ -33,7 +33,10 @@ class MysqlContainersIT extends SidecarContract {
         super(Engine.MYSQL, RESOURCES);
     }
 
-    /** Runs first, while mysql-1 is the primary. Grafana is left out, because Debian has no package for a stand-in image. */
+    /**
+     * Runs first, while mysql-1 is the primary. Grafana is left out, because Debian has no package for a stand-in
+     * image.
+     */
     @Order(1)
     @Test
     void tutorialWorksAsWritten() throws IOException {

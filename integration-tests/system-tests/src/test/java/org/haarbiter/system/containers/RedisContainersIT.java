@@ -20,7 +20,10 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Redis with sidecar agents. A Redis primary needs no replica to acknowledge a write, so these tests also cover the watchdog. */
+/**
+ * Redis with sidecar agents. A Redis primary needs no replica to acknowledge a write, so these tests also cover the
+ * watchdog.
+ */
 @Tag("containers")
 class RedisContainersIT extends SidecarContract {
     @RegisterExtension

@@ -561,8 +561,8 @@ abstract class EngineContract<S extends DatabaseServer> {
     }
 
     /**
-     * Seals with the agent's own command timeout, and retries as the agent does. With a generous timeout this test missed a seal whose
-     * attempts all timed out just before the server's response.
+     * Seals with the agent's own command timeout, and retries as the agent does. With a generous timeout this test
+     * missed a seal whose attempts all timed out just before the server's response.
      *
      * @return false if the server was killed instead
      */

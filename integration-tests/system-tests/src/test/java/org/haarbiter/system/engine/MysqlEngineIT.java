@@ -234,7 +234,9 @@ class MysqlEngineIT extends SqlContract {
         assertThat(rows(newAgent)).isEqualTo(rows(nodes.get(1)));
     }
 
-    /** On shutdown the server acknowledges all waiting commits, unless conf/servers/mysql-stop.conf intervenes first. */
+    /**
+     * On shutdown the server acknowledges all waiting commits, unless conf/servers/mysql-stop.conf intervenes first.
+     */
     @Test
     void stoppingPrimaryAcknowledgesNoUnreplicatedWrite() throws Exception {
         startLosslessGroup(2);

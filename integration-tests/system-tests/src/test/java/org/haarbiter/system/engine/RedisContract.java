@@ -68,8 +68,8 @@ import redis.clients.jedis.exceptions.JedisException;
 import redis.clients.jedis.params.SetParams;
 
 /**
- * The engine contract for Redis and Valkey, and the behaviour that differs between their versions: scripts, partial and full resync, the
- * format of ACL rules, built-in modules and the append-only file.
+ * The engine contract for Redis and Valkey, and the behaviour that differs between their versions: scripts, partial and
+ * full resync, the format of ACL rules, built-in modules and the append-only file.
  */
 abstract class RedisContract extends EngineContract<RedisServer> {
     /** For steps that can fail once on a loaded machine. */

@@ -3,7 +3,10 @@ package org.haarbiter.system.engine;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** A process that forwards one Unix socket to another, so that {@code SO_PEERCRED} names it instead of the server. Needs python3. */
+/**
+ * A process that forwards one Unix socket to another, so that {@code SO_PEERCRED} names it instead of the server. Needs
+ * python3.
+ */
 final class SocketProxy implements AutoCloseable {
     private static final String SCRIPT = """
             import socket, sys, threading

@@ -39,8 +39,8 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Two Elasticsearch clusters as they are usually run: with security, and with an alias that is rolled over. The agents have the documented
- * role. Elastic's test build has no ILM, so the test sends the requests that a policy would.
+ * Two Elasticsearch clusters as they are usually run: with security, and with an alias that is rolled over. The agents
+ * have the documented role. Elastic's test build has no ILM, so the test sends the requests that a policy would.
  */
 @Tag("faults")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)

@@ -8,7 +8,10 @@ import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The loss of a site under a limit on concurrent failovers, with a fleet small enough for a busy machine. No timing is asserted. */
+/**
+ * The loss of a site under a limit on concurrent failovers, with a fleet small enough for a busy machine. No timing is
+ * asserted.
+ */
 @Tag("failover")
 class MassFailureIT {
 

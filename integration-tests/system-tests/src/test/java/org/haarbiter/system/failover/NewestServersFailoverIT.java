@@ -16,7 +16,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
-/** A switchover and a failover under load, with the checks of {@link FailoverIT}, on the servers that its suite does not use. */
+/**
+ * A switchover and a failover under load, with the checks of {@link FailoverIT}, on the servers that its suite does not
+ * use.
+ */
 @Tag("versions")
 @ResourceLock(TestCluster.PORTS)
 class NewestServersFailoverIT {

@@ -15,7 +15,10 @@ import redis.clients.jedis.exceptions.JedisException;
 import redis.clients.jedis.params.MigrateParams;
 import redis.clients.jedis.util.JedisClusterCRC16;
 
-/** A slot of the first shard that is being migrated to the second, step by step as {@code redis-cli --cluster reshard} does it. */
+/**
+ * A slot of the first shard that is being migrated to the second, step by step as {@code redis-cli --cluster reshard}
+ * does it.
+ */
 final class OpenSlot {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
 

@@ -119,7 +119,10 @@ class PausesIT {
         }
     }
 
-    /** A statement that a partition has delayed would arrive just before its cancellation. The masters are not cut off, so no fence helps. */
+    /**
+     * A statement that a partition has delayed would arrive just before its cancellation. The masters are not cut off,
+     * so no fence helps.
+     */
     @Test
     @Order(1)
     void mariadbPrimaryClosesIdleSessionsWhenCutOff() throws Exception {

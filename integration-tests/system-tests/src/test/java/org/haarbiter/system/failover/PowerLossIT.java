@@ -30,8 +30,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * All hosts of a group lose their power while an acknowledged write is only in the replicas' relay logs. The disks lose their
- * unflushed pages. The boot ID stays the same, so the agents must notice the restart of the storage.
+ * All hosts of a group lose their power while an acknowledged write is only in the replicas' relay logs. The disks lose
+ * their unflushed pages. The boot ID stays the same, so the agents must notice the restart of the storage.
  */
 @Tag("failover")
 class PowerLossIT {

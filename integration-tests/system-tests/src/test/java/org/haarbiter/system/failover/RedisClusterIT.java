@@ -23,7 +23,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A real Redis Cluster of three shards, with a master, agents, hactl, JedisCluster and Lettuce. Each test continues from the last. */
+/**
+ * A real Redis Cluster of three shards, with a master, agents, hactl, JedisCluster and Lettuce. Each test continues
+ * from the last.
+ */
 @Tag("failover")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class RedisClusterIT {

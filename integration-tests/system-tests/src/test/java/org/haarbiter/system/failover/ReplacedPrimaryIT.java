@@ -42,7 +42,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A primary is cut off while it lives, and has commits that no replica receives. The lease is long, so that they begin before the fence. */
+/**
+ * A primary is cut off while it lives, and has commits that no replica receives. The lease is long, so that they begin
+ * before the fence.
+ */
 @Tag("pauses")
 class ReplacedPrimaryIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
@@ -293,7 +296,10 @@ class ReplacedPrimaryIT {
         }
     }
 
-    /** Writes from the server's own host, which no partition separates from it. Completes with true if the client saw a success. */
+    /**
+     * Writes from the server's own host, which no partition separates from it. Completes with true if the client saw a
+     * success.
+     */
     private static CompletableFuture<Boolean> insert(TestCluster cluster, SqlServer server, long id) throws Exception {
         Connection session = cluster.topology()
                 .node(server.name())

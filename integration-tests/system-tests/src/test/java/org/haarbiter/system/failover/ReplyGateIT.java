@@ -25,7 +25,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The reply gate's rules in the real kernel, in front of a plain socket. A pause is a time in which the server sends nothing. */
+/**
+ * The reply gate's rules in the real kernel, in front of a plain socket. A pause is a time in which the server sends
+ * nothing.
+ */
 @Tag("pauses")
 class ReplyGateIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

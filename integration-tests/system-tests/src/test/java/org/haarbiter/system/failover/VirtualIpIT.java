@@ -48,7 +48,10 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** An IPv4 and an IPv6 virtual IP on a lossless MariaDB group, and the keepalived samples. Each host is a network namespace. */
+/**
+ * An IPv4 and an IPv6 virtual IP on a lossless MariaDB group, and the keepalived samples. Each host is a network
+ * namespace.
+ */
 @Tag("routing")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)

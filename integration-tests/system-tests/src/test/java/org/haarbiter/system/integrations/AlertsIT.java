@@ -21,8 +21,9 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Counts the pages that conf/prometheus sends for real faults, at the shipped intervals. A MariaDB and a Redis group each have two members
- * in the north and one in the south. The faults add up, so a late page of one test fails a later one.
+ * Counts the pages that conf/prometheus sends for real faults, at the shipped intervals. A MariaDB and a Redis group
+ * each have two members in the north and one in the south. The faults add up, so a late page of one test fails a later
+ * one.
  */
 @Tag("operations")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)

@@ -42,7 +42,10 @@ final class GuideResolvers {
         return start(directory, program.toString(), "agent", "-dev", "-config-dir=" + directory);
     }
 
-    /** The address of the resolver. BIND queries other servers on its own port, which therefore is that of the first master. */
+    /**
+     * The address of the resolver. BIND queries other servers on its own port, which therefore is that of the first
+     * master.
+     */
     static HostPort resolverAddress(TestCluster cluster) {
         return new HostPort("127.0.0.1", cluster.dns().embeddedServers().get(0).port());
     }

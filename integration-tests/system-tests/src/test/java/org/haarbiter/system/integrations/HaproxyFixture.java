@@ -47,7 +47,10 @@ final class HaproxyFixture implements AutoCloseable {
         haproxy.close();
     }
 
-    /** Polls the write backend every 10 ms until {@code stop} is set, fails if it ever has two servers, and counts the polls. */
+    /**
+     * Polls the write backend every 10 ms until {@code stop} is set, fails if it ever has two servers, and counts the
+     * polls.
+     */
     long pollWriteBackend(AtomicBoolean stop) throws IOException {
         long polls = 0;
         while (!stop.get()) {

@@ -95,7 +95,10 @@ final class PrometheusFixture implements AutoCloseable {
         await("each rule is evaluated", () -> rulesAreHealthy(address));
     }
 
-    /** The notifications so far to {@code /sms}, {@code /chat} or {@code /mail}, each as its {@linkplain Message#firing firing alerts}. */
+    /**
+     * The notifications so far to {@code /sms}, {@code /chat} or {@code /mail}, each as its
+     * {@linkplain Message#firing firing alerts}.
+     */
     List<List<String>> notifications(String path) {
         return messages.stream()
                 .filter(message -> message.path().equals(path))

@@ -41,7 +41,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Three masters report on a MariaDB group to a real SMTP server and a webhook. Each test continues the previous one. */
+/**
+ * Three masters report on a MariaDB group to a real SMTP server and a webhook. Each test continues the previous one.
+ */
 @Tag("operations")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class ReportsIT {

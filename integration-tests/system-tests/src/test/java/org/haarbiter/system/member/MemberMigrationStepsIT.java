@@ -82,7 +82,10 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Takes one migration through its phases and special cases, on one MySQL server and PostgreSQL. The tests build on each other. */
+/**
+ * Takes one migration through its phases and special cases, on one MySQL server and PostgreSQL. The tests build on each
+ * other.
+ */
 @Tag("member")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)

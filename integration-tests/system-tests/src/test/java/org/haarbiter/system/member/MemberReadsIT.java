@@ -304,8 +304,8 @@ class MemberReadsIT {
 
     /**
      * Shows that a source which has just become slow serves at most three reads, which take under 3 s with the delays
-     * used here, before its breaker opens; and that the next source then serves 95 % of a sample. The sample is repeated
-     * if necessary, because a busy machine makes the next source slow too.
+     * used here, before its breaker opens; and that the next source then serves 95 % of a sample. The sample is
+     * repeated if necessary, because a busy machine makes the next source slow too.
      */
     private void assertNextSourceTakesOver(String breaker, String slow, String next, int sample) throws Exception {
         String path = pathInGroupB();

@@ -55,7 +55,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Tests idempotency keys, schema checks, locked rows and the scheduled audit. Each test has its own schemas on one server. */
+/**
+ * Tests idempotency keys, schema checks, locked rows and the scheduled audit. Each test has its own schemas on one
+ * server.
+ */
 @Tag("member")
 @Timeout(300)
 class MemberStorageIT {

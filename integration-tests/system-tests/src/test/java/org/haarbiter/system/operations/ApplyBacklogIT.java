@@ -21,7 +21,10 @@ import org.haarbiter.testkit.workload.WriteWorkload;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Switches of a MariaDB group whose replicas have a backlog. Its statements sleep on the replicas, so their duration does not depend on the CPU. */
+/**
+ * Switches of a MariaDB group whose replicas have a backlog. Its statements sleep on the replicas, so their duration
+ * does not depend on the CPU.
+ */
 @Tag("operations")
 class ApplyBacklogIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

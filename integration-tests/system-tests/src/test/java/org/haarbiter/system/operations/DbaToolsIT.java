@@ -30,7 +30,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** The backup programs and the Percona Toolkit on a group under load, as {@code backups-and-tools.md} describes. Debian's toolkit needs MySQL 8.0. */
+/**
+ * The backup programs and the Percona Toolkit on a group under load, as {@code backups-and-tools.md} describes.
+ * Debian's toolkit needs MySQL 8.0.
+ */
 @Tag("maintenance")
 @SuppressWarnings("NullAway.Init") // The test sets the fields.
 class DbaToolsIT {

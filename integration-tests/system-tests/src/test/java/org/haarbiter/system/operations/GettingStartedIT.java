@@ -51,8 +51,8 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * Following a tutorial of docs/tutorials yields a writable group. Statements come from the page and settings from conf/;
- * the test fills in only names, paths and passwords.
+ * Following a tutorial of docs/tutorials yields a writable group. Statements come from the page and settings from
+ * conf/; the test fills in only names, paths and passwords.
  */
 @Tag("adoption")
 class GettingStartedIT {

@@ -51,8 +51,9 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
 /**
- * Masters and members have stable host names, and get other IP addresses when they restart, as in a Kubernetes StatefulSet. Each of three
- * database hosts runs a member of a MariaDB group and of a Redis group. Every host has its own hosts file, so its answers can be stale.
+ * Masters and members have stable host names, and get other IP addresses when they restart, as in a Kubernetes
+ * StatefulSet. Each of three database hosts runs a member of a MariaDB group and of a Redis group. Every host has its
+ * own hosts file, so its answers can be stale.
  */
 @Tag("routing")
 class HostNamesIT {
@@ -173,7 +174,9 @@ class HostNamesIT {
         awaitHealthy();
     }
 
-    /** Every master gets another master's address, and every member another member's. DNS is corrected in three steps. */
+    /**
+     * Every master gets another master's address, and every member another member's. DNS is corrected in three steps.
+     */
     private void restartAllWithStaleNames() throws Exception {
         stop(HOSTS);
         Map<String, String> old = Map.copyOf(addresses);
@@ -232,7 +235,10 @@ class HostNamesIT {
         awaitHealthy();
     }
 
-    /** The members' lookups hang for longer than this test waits. Redis still fails over, and the stop hook still fences it. */
+    /**
+     * The members' lookups hang for longer than this test waits. Redis still fails over, and the stop hook still fences
+     * it.
+     */
     private void loseResolver() throws Exception {
         List<DatagramSocket> resolvers = new ArrayList<>();
         try {
@@ -292,7 +298,10 @@ class HostNamesIT {
                         info -> true);
     }
 
-    /** Waits until DNS and Sentinel have the current addresses and both replicas acknowledge, and checks that no write is lost. */
+    /**
+     * Waits until DNS and Sentinel have the current addresses and both replicas acknowledge, and checks that no write
+     * is lost.
+     */
     private void awaitHealthy() throws Exception {
         for (String group : PORTS.keySet()) {
             Writer writer = Objects.requireNonNull(writers.get(group));
@@ -521,7 +530,9 @@ class HostNamesIT {
         network.renumber(changes);
     }
 
-    /** Sets the answers that these hosts get. The file is mounted, so it is overwritten in place, at a constant length. */
+    /**
+     * Sets the answers that these hosts get. The file is mounted, so it is overwritten in place, at a constant length.
+     */
     private void publish(List<String> hosts, Map<String, String> view) throws IOException {
         StringBuilder text = new StringBuilder("127.0.0.1 localhost\n");
         view.forEach((name, address) -> text.append(address + " " + name + ".test\n"));

@@ -39,7 +39,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** One master grows to three, and loses the first. Masters and hactl are processes; real agents manage in-memory servers. */
+/**
+ * One master grows to three, and loses the first. Masters and hactl are processes; real agents manage in-memory
+ * servers.
+ */
 @Tag("masters")
 class MasterJoinIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
@@ -228,7 +231,9 @@ class MasterJoinIT {
         awaitWrite(22);
     }
 
-    /** Starts one master and the members db21 to db23, and returns the output of {@code init}, which has their token. */
+    /**
+     * Starts one master and the members db21 to db23, and returns the output of {@code init}, which has their token.
+     */
     private String startGroup() throws Exception {
         String agentLine = setUp(1, "init --group orders --timing wan");
         Files.writeString(

@@ -36,7 +36,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import redis.clients.jedis.Jedis;
 
-/** Proves from the servers' own logs that the agents of an observed group change nothing, even when its primary fails. */
+/**
+ * Proves from the servers' own logs that the agents of an observed group change nothing, even when its primary fails.
+ */
 @Tag("adoption")
 class ObservationIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(90);

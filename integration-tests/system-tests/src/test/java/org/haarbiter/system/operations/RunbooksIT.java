@@ -46,8 +46,9 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Executes every runbook of docs/how-to/manage-masters.md beside a Redis group that accepts writes. The commands come from the page. The test only maps
- * the page's paths and addresses to its own, emulates systemd, and supplies the edits that the page describes in words.
+ * Executes every runbook of docs/how-to/manage-masters.md beside a Redis group that accepts writes. The commands come
+ * from the page. The test only maps the page's paths and addresses to its own, emulates systemd, and supplies the edits
+ * that the page describes in words.
  */
 @Tag("restarts")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)

@@ -36,8 +36,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * A first installation with scripts/bin/make-certs.sh: real masters, agents and hactl, with every connection authenticated
- * and encrypted.
+ * A first installation with scripts/bin/make-certs.sh: real masters, agents and hactl, with every connection
+ * authenticated and encrypted.
  */
 @Tag("masters")
 class SecurityIT {

@@ -345,7 +345,10 @@ abstract class SqlAdoptionContract {
         return values;
     }
 
-    /** Tries the next member only after an error. The testkit's workload would also write to the replicas while they are writable. */
+    /**
+     * Tries the next member only after an error. The testkit's workload would also write to the replicas while they are
+     * writable.
+     */
     final class StickyWriter implements AutoCloseable {
         final Queue<String> acknowledged = new ConcurrentLinkedQueue<>();
         final AtomicLong maxGapMillis = new AtomicLong();

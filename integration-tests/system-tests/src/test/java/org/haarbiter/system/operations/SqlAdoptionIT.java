@@ -25,7 +25,10 @@ class SqlAdoptionIT extends SqlAdoptionContract {
         return new MariadbServer(spec);
     }
 
-    /** After the first release, each binary log has outdated GTIDs of the other members, because log_slave_updates is off again. */
+    /**
+     * After the first release, each binary log has outdated GTIDs of the other members, because log_slave_updates is
+     * off again.
+     */
     @Test
     void mariadbCanBeAdoptedAndReleasedTwice() throws Exception {
         startGroup("twice", 4, Engine.MARIADB, MariadbServer::new, List.of("", "", ""));
@@ -48,7 +51,10 @@ class SqlAdoptionIT extends SqlAdoptionContract {
         }
     }
 
-    /** The replicas have logged no write of the first primary, and gtid_slave_pos forgets its last one with the next primary's first. */
+    /**
+     * The replicas have logged no write of the first primary, and gtid_slave_pos forgets its last one with the next
+     * primary's first.
+     */
     @Test
     void idleMariadbFailsOverAfterItsFirstPrimaryIsRebuilt() throws Exception {
         startGroup("idle", 5, Engine.MARIADB, MariadbServer::new, List.of("", "", ""));

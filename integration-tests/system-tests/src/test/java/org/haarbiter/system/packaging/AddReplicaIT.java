@@ -15,8 +15,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Executes docs/how-to/add-replica.md with the Debian packages: db-4 is added while a client writes, the primary db-1 is lost for good during
- * the copy, db-2 is removed, and db-4 leaves after a release. SQL groups also lose their primary before and after the copy.
+ * Executes docs/how-to/add-replica.md with the Debian packages: db-4 is added while a client writes, the primary db-1
+ * is lost for good during the copy, db-2 is removed, and db-4 leaves after a release. SQL groups also lose their
+ * primary before and after the copy.
  */
 @Tag("replicas")
 class AddReplicaIT {

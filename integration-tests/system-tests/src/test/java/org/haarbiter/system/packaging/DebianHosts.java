@@ -27,8 +27,8 @@ import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.CommandOutput;
 
 /**
- * Hosts under systemd on a private bridge. The bridge is on one of them, where the link to db-1 is named db1. Needs root. Different threads may
- * work on different hosts.
+ * Hosts under systemd on a private bridge. The bridge is on one of them, where the link to db-1 is named db1. Needs
+ * root. Different threads may work on different hosts.
  */
 final class DebianHosts implements AutoCloseable {
     private static final Pattern BLOCK = Pattern.compile("```sh\n(.*?)\n```", Pattern.DOTALL);
@@ -197,7 +197,9 @@ final class DebianHosts implements AutoCloseable {
         }
     }
 
-    /** Runs a command in a terminal, in {@code /srv}, and prints its output. The operator types this line at a prompt. */
+    /**
+     * Runs a command in a terminal, in {@code /srv}, and prints its output. The operator types this line at a prompt.
+     */
     CommandOutput runInTerminal(String name, String command, String typed) throws IOException, InterruptedException {
         ProcessBuilder terminal = host(name)
                 .command("cd /srv; echo \"$TYPED\" | script -qec \"timeout --foreground 400 $COMMAND\" /dev/null");

@@ -14,8 +14,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Every engine under a real systemd, with unprivileged agents under the shipped unit. MariaDB runs under Debian's {@code mariadb.service}
- * and {@code mariadb.socket}, and Redis in the sandbox of Debian's {@code redis-server.service}. All engines share one boot and each step.
+ * Every engine under a real systemd, with unprivileged agents under the shipped unit. MariaDB runs under Debian's
+ * {@code mariadb.service} and {@code mariadb.socket}, and Redis in the sandbox of Debian's
+ * {@code redis-server.service}. All engines share one boot and each step.
  */
 @Tag("packages")
 class DistributionUnitsIT {

@@ -32,8 +32,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Upgrades a MariaDB group under load to a build of the next format version, which is this checkout with {@code next-format.patch}. Its
- * agents report their process IDs, and its leader keeps trying to log them, with a new kind of entry and in a new field of the state.
+ * Upgrades a MariaDB group under load to a build of the next format version, which is this checkout with
+ * {@code next-format.patch}. Its agents report their process IDs, and its leader keeps trying to log them, with a new
+ * kind of entry and in a new field of the state.
  */
 @Tag("upgrades")
 class FormatUpgradeIT {

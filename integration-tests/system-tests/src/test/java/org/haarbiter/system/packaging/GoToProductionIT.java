@@ -19,8 +19,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Executes "Go to production" on fresh hosts. Then it counts the pages for the faults and chores of daily operation, while an application
- * writes. A page that comes late counts for the next case.
+ * Executes "Go to production" on fresh hosts. Then it counts the pages for the faults and chores of daily operation,
+ * while an application writes. A page that comes late counts for the next case.
  */
 @Tag("production")
 class GoToProductionIT {

@@ -91,7 +91,10 @@ class Java21IT {
         }
     }
 
-    /** Links the build into a directory that has its own CDS archives. A master with TLS becomes the leader while they are created. */
+    /**
+     * Links the build into a directory that has its own CDS archives. A master with TLS becomes the leader while they
+     * are created.
+     */
     private void install() throws IOException, InterruptedException {
         Path scripts = Files.createDirectories(home.resolve("scripts/bin"));
         for (String name : List.of("launch.sh", "archive-classes.sh", "ha-master", "ha-agent", "hactl")) {

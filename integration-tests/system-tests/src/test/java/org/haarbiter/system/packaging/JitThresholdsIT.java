@@ -17,7 +17,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The launchers name the classes that the JVM compiles early. After a rename, the JVM would silently ignore such a name. */
+/**
+ * The launchers name the classes that the JVM compiles early. After a rename, the JVM would silently ignore such a
+ * name.
+ */
 @Tag("packages")
 class JitThresholdsIT {
     private static final String OPTION = "-XX:CompileCommand=CompileThresholdScaling,";

@@ -28,7 +28,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Agents and MariaDB servers under a CPU quota, with the default timing: a reload, a start and a failover only take longer. */
+/**
+ * Agents and MariaDB servers under a CPU quota, with the default timing: a reload, a start and a failover only take
+ * longer.
+ */
 @Tag("pauses")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class OverloadIT {

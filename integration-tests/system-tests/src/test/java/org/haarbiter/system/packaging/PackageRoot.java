@@ -31,7 +31,9 @@ final class PackageRoot {
         Files.createDirectories(root.resolve("etc"));
     }
 
-    /** Finds a package or an archive of this version in a module's {@code target} directory, which may have others too. */
+    /**
+     * Finds a package or an archive of this version in a module's {@code target} directory, which may have others too.
+     */
     static Path artifact(String module, String prefix, String suffix) throws IOException {
         Path target = Checkout.root().resolve(module).resolve("target");
         String pattern = Pattern.quote(prefix) + "\\D*" + Pattern.quote(BuildVersion.VERSION) + "(_all|-1\\.noarch)?"

@@ -5,7 +5,10 @@ import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 
-/** Stands in for the gateways of {@code alertmanager.yml}. It prints the path and the firing alerts of each notification. */
+/**
+ * Stands in for the gateways of {@code alertmanager.yml}. It prints the path and the firing alerts of each
+ * notification.
+ */
 public final class PagerMain {
     private PagerMain() {}
 

@@ -28,8 +28,8 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 
 /**
- * Executes docs/how-to/patch-hosts.md on three joined hosts under systemd while a client writes, and then takes the virtual IP and a disk
- * away from the primary. Each test names the switches that it expects, and none may lose a write.
+ * Executes docs/how-to/patch-hosts.md on three joined hosts under systemd while a client writes, and then takes the
+ * virtual IP and a disk away from the primary. Each test names the switches that it expects, and none may lose a write.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -319,7 +319,9 @@ abstract class PlannedStopContract {
                 .toList();
     }
 
-    /** The hosts whose health check passes. A former primary counts as a replica although it still serves no readers. */
+    /**
+     * The hosts whose health check passes. A former primary counts as a replica although it still serves no readers.
+     */
     private List<Integer> passing(String check) throws Exception {
         return run(MASTER, """
                 for n in 1 2 3; do

@@ -7,7 +7,10 @@ import java.sql.Statement;
 import java.time.Instant;
 import java.util.concurrent.locks.LockSupport;
 
-/** The application of "Go to production". It inserts rows until it is killed, and prints the same lines as {@link TutorialSqlClientMain}. */
+/**
+ * The application of "Go to production". It inserts rows until it is killed, and prints the same lines as
+ * {@link TutorialSqlClientMain}.
+ */
 public final class ProductionClientMain {
     private static final long PAUSE_NANOS = 50_000_000;
 

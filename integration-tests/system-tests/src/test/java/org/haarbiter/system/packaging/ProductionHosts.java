@@ -16,7 +16,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.haarbiter.testkit.Checkout;
 
-/** The hosts of "Go to production" with their running MariaDB group, and the state that both the page and the Ansible role must reach. */
+/**
+ * The hosts of "Go to production" with their running MariaDB group, and the state that both the page and the Ansible
+ * role must reach.
+ */
 final class ProductionHosts implements AutoCloseable {
     static final String PAGE = "tutorials/go-to-production.md";
     static final String MONITOR = "monitor";
@@ -130,7 +133,10 @@ final class ProductionHosts implements AutoCloseable {
                 .strip();
     }
 
-    /** Waits until every host is back, no page is pending, and every member has every acknowledged write. Returns the longest pause in ms. */
+    /**
+     * Waits until every host is back, no page is pending, and every member has every acknowledged write. Returns the
+     * longest pause in ms.
+     */
     long awaitSettled() throws Exception {
         for (String database : DATABASES) {
             hosts.await(MONITOR, CURL + database + ":9201/health");

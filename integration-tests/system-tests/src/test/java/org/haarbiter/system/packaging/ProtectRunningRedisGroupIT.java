@@ -15,7 +15,9 @@ import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Executes the tutorial "Protect a running Redis group under Sentinel" with the Debian packages, while a client writes. */
+/**
+ * Executes the tutorial "Protect a running Redis group under Sentinel" with the Debian packages, while a client writes.
+ */
 @Tag("tutorials")
 class ProtectRunningRedisGroupIT {
     private static final long MAX_GAP_MILLIS = 1_000;

@@ -28,7 +28,10 @@ class ProtectRunningSqlGroupIT {
     /** The suite ci raises it, because it must pass on a machine of any speed. */
     private static final long MAX_GAP_MILLIS = Long.getLong("tutorial.max-gap-millis", 1_000);
 
-    /** These variables are not settings: the replication positions, and the server's identity, which a crash or a rebuild replaces. */
+    /**
+     * These variables are not settings: the replication positions, and the server's identity, which a crash or a
+     * rebuild replaces.
+     */
     private static final String STATE_VARIABLES =
             "'gtid_binlog_pos', 'gtid_binlog_state', 'gtid_current_pos', 'gtid_slave_pos', 'gtid_executed', 'gtid_purged', 'gtid_owned', 'server_uuid', 'server_id'";
 

@@ -26,7 +26,10 @@ final class RollingRestart {
 
     private RollingRestart() {}
 
-    /** Masters first, one after the other, and then the agents, with the launchers in this directory. Fails on a switch or a failed write. */
+    /**
+     * Masters first, one after the other, and then the agents, with the launchers in this directory. Fails on a switch
+     * or a failed write.
+     */
     static void run(
             TestCluster cluster,
             WriteWorkload load,

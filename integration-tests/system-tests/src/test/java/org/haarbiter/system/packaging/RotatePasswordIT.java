@@ -18,7 +18,10 @@ import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The accounts of a joined group, and {@code hactl group rotate-password}, with the Debian packages while a client writes. */
+/**
+ * The accounts of a joined group, and {@code hactl group rotate-password}, with the Debian packages while a client
+ * writes.
+ */
 @Tag("passwords")
 class RotatePasswordIT {
     @Test
@@ -73,7 +76,10 @@ class RotatePasswordIT {
         /** Starts replication from db-1, and returns the password for {@code hactl inspect}. */
         abstract String startServers() throws Exception;
 
-        /** The command that succeeds if the account can log in to this host's server: over TCP, or else as the agent does. */
+        /**
+         * The command that succeeds if the account can log in to this host's server: over TCP, or else as the agent
+         * does.
+         */
         abstract String login(Credentials account, int host, boolean remote);
 
         /** The command that logs in to this host's server, and keeps its session. */

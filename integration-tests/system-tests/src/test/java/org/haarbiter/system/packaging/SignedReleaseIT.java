@@ -31,7 +31,9 @@ class SignedReleaseIT {
     private static final String CLIENT = "ha-client-" + BuildVersion.VERSION;
     private static final List<String> CLIENT_SUFFIXES = List.of(".pom", ".jar", "-sources.jar", "-javadoc.jar");
 
-    /** Writes NAME.key for each kind of key. The good one is a signing subkey, without the secret of its primary key. */
+    /**
+     * Writes NAME.key for each kind of key. The good one is a signing subkey, without the secret of its primary key.
+     */
     private static final String CREATE_KEYS = """
             mkdir -m 700 gnupg tmp
             gpg() { command gpg --batch --pinentry-mode loopback --armor --passphrase "${passphrase:-}" "$@"; }

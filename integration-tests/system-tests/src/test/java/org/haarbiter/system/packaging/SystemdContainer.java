@@ -118,7 +118,10 @@ final class SystemdContainer implements AutoCloseable {
         awaitBooted();
     }
 
-    /** Containers in one control group would share their services' groups, and take each other's processes for their own. */
+    /**
+     * Containers in one control group would share their services' groups, and take each other's processes for their
+     * own.
+     */
     private void createControlGroups() throws IOException {
         for (String line : Files.readAllLines(Path.of("/proc/self/cgroup"))) {
             String[] fields = line.split(":", 3);
@@ -186,8 +189,8 @@ final class SystemdContainer implements AutoCloseable {
     }
 
     /**
-     * Makes dpkg omit the script that creates the master's CDS archive, which takes longer than it saves here. The package
-     * installs without it. {@link SystemdIT} and {@link ReleasePackagesIT} install it unchanged.
+     * Makes dpkg omit the script that creates the master's CDS archive, which takes longer than it saves here. The
+     * package installs without it. {@link SystemdIT} and {@link ReleasePackagesIT} install it unchanged.
      */
     void skipMasterClassArchive() throws IOException {
         Files.writeString(

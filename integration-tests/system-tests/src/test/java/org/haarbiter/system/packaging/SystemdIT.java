@@ -24,7 +24,10 @@ import org.haarbiter.testkit.workload.WriteWorkload;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The agent under its systemd unit: a restart fails no write, and a killed or hung agent has its server fenced within the lease. */
+/**
+ * The agent under its systemd unit: a restart fails no write, and a killed or hung agent has its server fenced within
+ * the lease.
+ */
 @Tag("packages")
 class SystemdIT {
     private static final int LEASE_MILLIS = 10_000;
@@ -36,7 +39,10 @@ class SystemdIT {
     /** A write, timestamped by the client. */
     private record Write(long millis, boolean acknowledged) {}
 
-    /** The packages on a Debian that a real systemd has booted, with MariaDB's own service, as in docs/how-to/install.md. */
+    /**
+     * The packages on a Debian that a real systemd has booted, with MariaDB's own service, as in
+     * docs/how-to/install.md.
+     */
     @Test
     void killedOrHungAgentFencesServerButRestartFailsNoWrite() throws Exception {
         RootPrivileges.assumeMounts("boot a systemd container");
@@ -137,7 +143,9 @@ class SystemdIT {
         return found.stream().filter(matches).findFirst().orElseThrow().millis();
     }
 
-    /** A MySQL group with replicas that is not lossless. A fake systemd reports when each step of the watchdog happens. */
+    /**
+     * A MySQL group with replicas that is not lossless. A fake systemd reports when each step of the watchdog happens.
+     */
     @Test
     void frozenAgentFencesServerButUpgradeFailsNoWrite() throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-watchdog-");

@@ -15,8 +15,8 @@ import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.CommandOutput;
 
 /**
- * Three hosts under systemd on a private bridge, {@code db-1} to {@code db-3} at 10.0.1.21 to 10.0.1.23, which execute a
- * tutorial. Each of its {@code sh} blocks is a comment that names the hosts, followed by one command. Needs root.
+ * Three hosts under systemd on a private bridge, {@code db-1} to {@code db-3} at 10.0.1.21 to 10.0.1.23, which execute
+ * a tutorial. Each of its {@code sh} blocks is a comment that names the hosts, followed by one command. Needs root.
  */
 final class TutorialHosts implements AutoCloseable {
     static final List<Integer> ALL = List.of(1, 2, 3);
@@ -71,7 +71,10 @@ final class TutorialHosts implements AutoCloseable {
         hosts.replicateSql();
     }
 
-    /** Installs the agent, and on db-3 the other packages. Omits the agent's CDS archive, which takes longer to create than it saves. */
+    /**
+     * Installs the agent, and on db-3 the other packages. Omits the agent's CDS archive, which takes longer to create
+     * than it saves.
+     */
     void install(int n) throws IOException, InterruptedException {
         host(n).runChecked(
                         "echo path-exclude=/usr/lib/ha-arbiter/agent/bin/archive-classes.sh >/etc/dpkg/dpkg.cfg.d/ha-agent-test;"
@@ -146,7 +149,9 @@ final class TutorialHosts implements AutoCloseable {
         hosts.await("db-" + host, script);
     }
 
-    /** Starts a class of the tests in the hosts' network, with the number of hosts as its argument. The caller stops it. */
+    /**
+     * Starts a class of the tests in the hosts' network, with the number of hosts as its argument. The caller stops it.
+     */
     Process startClient(Class<?> main, Path output, Path errors) throws IOException {
         return hosts.startClient(main, Integer.toString(hosts.size()), output, errors);
     }

@@ -9,8 +9,8 @@ import redis.clients.jedis.JedisSentinelPool;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * The application of the Redis tutorial, which lists the Sentinels and the master. It adds numbers to a set until it is killed. For each
- * acknowledged one it prints the number and the milliseconds since the previous one.
+ * The application of the Redis tutorial, which lists the Sentinels and the master. It adds numbers to a set until it is
+ * killed. For each acknowledged one it prints the number and the milliseconds since the previous one.
  */
 @SuppressWarnings("deprecation") // JedisSentinelPool is deprecated but still widely used
 public final class TutorialRedisClientMain {

@@ -18,7 +18,8 @@ import java.util.concurrent.locks.LockSupport;
 
 /**
  * The application of the tutorial. It inserts rows until it is killed, and after an error connects to the member whose
- * {@code /primary} check passes. For each acknowledged row it prints the ID and the milliseconds since the previous one.
+ * {@code /primary} check passes. For each acknowledged row it prints the ID and the milliseconds since the previous
+ * one.
  */
 public final class TutorialSqlClientMain {
     private static final long PAUSE_NANOS = 20_000_000;
@@ -58,8 +59,9 @@ public final class TutorialSqlClientMain {
     }
 
     /**
-     * Gives up when the health check selects another member, like {@code on-marked-down shutdown-sessions} in {@code conf/routing/haproxy.cfg}. A
-     * demoted MySQL primary holds new connections for up to 1 s while it turns semi-sync off.
+     * Gives up when the health check selects another member, like {@code on-marked-down shutdown-sessions} in
+     * {@code conf/routing/haproxy.cfg}. A demoted MySQL primary holds new connections for up to 1 s while it turns
+     * semi-sync off.
      */
     private static Connection connect(String primary, AtomicReference<String> latest) throws SQLException {
         String url = "jdbc:mysql://" + primary

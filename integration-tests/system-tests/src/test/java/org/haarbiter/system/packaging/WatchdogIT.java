@@ -25,7 +25,9 @@ import org.haarbiter.testkit.server.TestAccount;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** {@code ha-agent watchdog} beside the agent of a real server. Failover is paused, so that the primary stays the same. */
+/**
+ * {@code ha-agent watchdog} beside the agent of a real server. Failover is paused, so that the primary stays the same.
+ */
 @Tag("packages")
 class WatchdogIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);

@@ -10,7 +10,9 @@ import org.haarbiter.testkit.cluster.CommandOutput;
 final class ScriptRunner {
     private ScriptRunner() {}
 
-    /** Runs {@code scripts/COMMAND}, whose words are separated by spaces, for at most 20 minutes. Returns its output. */
+    /**
+     * Runs {@code scripts/COMMAND}, whose words are separated by spaces, for at most 20 minutes. Returns its output.
+     */
     static String run(Path checkout, String command, int expectedExitCode) throws IOException, InterruptedException {
         ProcessBuilder script = new ProcessBuilder(("timeout --kill-after=30 1200 scripts/" + command).split(" ", -1));
         script.environment().put("HA_PREBUILT", "1");

@@ -11,8 +11,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * Every layout survives the loss of each site under load, with the default settings and no operator. The chaos test runs a layout's episodes on
- * one cluster. It fails if a write is lost, two servers write, the outcome differs from the prediction, or full protection does not return.
+ * Every layout survives the loss of each site under load, with the default settings and no operator. The chaos test
+ * runs a layout's episodes on one cluster. It fails if a write is lost, two servers write, the outcome differs from the
+ * prediction, or full protection does not return.
  */
 abstract class SiteLossContract {
     private static final String PRIMARY_SITE_LOST = "power-off:site@0+hold";

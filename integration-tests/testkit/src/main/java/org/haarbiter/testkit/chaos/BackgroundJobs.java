@@ -16,7 +16,9 @@ import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.workload.LoadToolRunner;
 
-/** Repeats sysbench and the batch job during an episode. Each run resolves the write name, and ends at its first error. */
+/**
+ * Repeats sysbench and the batch job during an episode. Each run resolves the write name, and ends at its first error.
+ */
 final class BackgroundJobs implements AutoCloseable {
     private static final int SYSBENCH_SECONDS = 5;
     private static final Duration SYSBENCH_PAUSE = Duration.ofMillis(100);

@@ -29,7 +29,10 @@ import org.haarbiter.testkit.server.MysqlServer;
 import org.haarbiter.testkit.server.SqlServer;
 import org.haarbiter.testkit.workload.LoadToolRunner;
 
-/** A test cluster whose hosts restart their processes, and the faults that can hit it. Faults may be injected from any thread. */
+/**
+ * A test cluster whose hosts restart their processes, and the faults that can hit it. Faults may be injected from any
+ * thread.
+ */
 final class ChaosCluster implements AutoCloseable {
     private static final Duration SETUP_TIMEOUT = Duration.ofMinutes(2);
     private static final int LOSS_PERCENT = 30;

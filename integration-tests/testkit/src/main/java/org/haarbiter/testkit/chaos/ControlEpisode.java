@@ -17,8 +17,9 @@ import org.haarbiter.testkit.workload.SharedCounter;
 import org.haarbiter.testkit.workload.WriteHistory;
 
 /**
- * Runs an episode's clients and faults on a cluster without the arbiter, and reports what the clients saw. Nothing fails
- * over, so every fault is healed. Plain replication promises nothing, so a lost write is counted but is no violation.
+ * Runs an episode's clients and faults on a cluster without the arbiter, and reports what the clients saw. Nothing
+ * fails over, so every fault is healed. Plain replication promises nothing, so a lost write is counted but is no
+ * violation.
  */
 final class ControlEpisode {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
@@ -41,7 +42,10 @@ final class ControlEpisode {
         this.roles = EpisodeRoles.of(cluster, primary.name(), "m1");
     }
 
-    /** Runs the episode, with the write IDs from {@code firstId}. Uses up the cluster, because nothing repairs its replicas. */
+    /**
+     * Runs the episode, with the write IDs from {@code firstId}. Uses up the cluster, because nothing repairs its
+     * replicas.
+     */
     EpisodeRunner.Result run(List<ScheduledFault> faults, long firstId, ClientOptions options)
             throws IOException, InterruptedException, ExecutionException {
         SiteClients clients = SiteClients.startApplications(

@@ -35,13 +35,13 @@ import org.haarbiter.testkit.server.MysqlServer;
 import org.haarbiter.testkit.server.SqlServer;
 
 /**
- * The endurance test: its episodes, what an operator does between them, and the verdict on the resources of the masters and agents. No
- * fault ends one of these processes, because a restart would hide a leak. Not thread-safe.
+ * The endurance test: its episodes, what an operator does between them, and the verdict on the resources of the masters
+ * and agents. No fault ends one of these processes, because a restart would hide a leak. Not thread-safe.
  */
 final class EnduranceRun implements DaemonSetup, AutoCloseable {
     /**
-     * The audit log and the backups reach these limits during the warm-up. The adoption waits for a slow agent, which TLS would exclude
-     * afterwards.
+     * The audit log and the backups reach these limits during the warm-up. The adoption waits for a slow agent, which
+     * TLS would exclude afterwards.
      */
     static final String MASTER_SETTINGS = """
             access: {certificates: {%s: admin}}
@@ -53,7 +53,9 @@ final class EnduranceRun implements DaemonSetup, AutoCloseable {
     /** A shorter run may end before each history has filled up, and each sawtooth has dropped. */
     static final int JUDGED_MINUTES = 120;
 
-    /** The same for a machine that is too slow: the saved transactions of a SQL member are removed every 60 episodes. */
+    /**
+     * The same for a machine that is too slow: the saved transactions of a SQL member are removed every 60 episodes.
+     */
     private static final int MIN_SAMPLES = 100;
 
     private static final List<String> ROUND = List.of(
@@ -66,8 +68,9 @@ final class EnduranceRun implements DaemonSetup, AutoCloseable {
             "isolate:leader@0+4,kill:replica1@1+2");
 
     /**
-     * With so many commands before each episode, the masters' bounded histories are full after 25 episodes, and the Raft log is compacted
-     * several times. Otherwise they would still be filling up at the end, which looks like a leak.
+     * With so many commands before each episode, the masters' bounded histories are full after 25 episodes, and the
+     * Raft log is compacted several times. Otherwise they would still be filling up at the end, which looks like a
+     * leak.
      */
     private static final int COMMANDS_PER_EPISODE = 80;
 
@@ -95,7 +98,10 @@ final class EnduranceRun implements DaemonSetup, AutoCloseable {
         this.output = output;
     }
 
-    /** Endless rounds of the same episodes, so that each part of a run has the same load. The order depends only on the seed. */
+    /**
+     * Endless rounds of the same episodes, so that each part of a run has the same load. The order depends only on the
+     * seed.
+     */
     static Stream<Episode> episodes(long seed, List<String> sites) {
         Random random = new Random(seed);
         List<Episode> round = new ArrayList<>();
@@ -127,7 +133,10 @@ final class EnduranceRun implements DaemonSetup, AutoCloseable {
         return certificates.adminSockets();
     }
 
-    /** Repairs what the last episode has left behind, does the operator's chores, and samples the processes while no client runs. */
+    /**
+     * Repairs what the last episode has left behind, does the operator's chores, and samples the processes while no
+     * client runs.
+     */
     void beforeEpisode(TestCluster cluster) throws IOException, InterruptedException {
         GroupView group = repair(cluster);
         // A Redis primary gets errant writes whenever it is cut off. SQL members are too well protected for that.
@@ -182,7 +191,9 @@ final class EnduranceRun implements DaemonSetup, AutoCloseable {
                         group -> ArbiterApi.isRecovered(group, cluster.spec().members()));
     }
 
-    /** The run must outlast a failed episode, so an operator replaces each member that does not return automatically. */
+    /**
+     * The run must outlast a failed episode, so an operator replaces each member that does not return automatically.
+     */
     private static GroupView repair(TestCluster cluster) throws IOException {
         try {
             return awaitRecovered(cluster, UNAIDED_TIMEOUT);
@@ -201,7 +212,10 @@ final class EnduranceRun implements DaemonSetup, AutoCloseable {
         return awaitRecovered(cluster, REPAIR_TIMEOUT);
     }
 
-    /** Writes directly to the replica that has had the fewest such writes, and applies the remedy of the resulting problem. */
+    /**
+     * Writes directly to the replica that has had the fewest such writes, and applies the remedy of the resulting
+     * problem.
+     */
     private void divergeAndRebuild(TestCluster cluster, GroupView group) throws IOException {
         String replica = group.members().stream()
                 .map(MemberView::name)
@@ -256,7 +270,10 @@ final class EnduranceRun implements DaemonSetup, AutoCloseable {
                         .sum();
     }
 
-    /** Why the run has not shown that all resources level off; empty if it has, or is too short to be judged. Call before the cluster is deleted. */
+    /**
+     * Why the run has not shown that all resources level off; empty if it has, or is too short to be judged. Call
+     * before the cluster is deleted.
+     */
     List<String> failures(boolean complete) {
         List<String> failures = new ArrayList<>();
         if (!complete) {

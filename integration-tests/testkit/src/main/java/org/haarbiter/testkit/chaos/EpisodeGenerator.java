@@ -17,7 +17,9 @@ final class EpisodeGenerator implements Supplier<EpisodeGenerator.Episode> {
 
     private static final int PERMANENT_PERCENT = 20;
 
-    /** On both sides of the default suspicion timeout, heartbeat timeout, lease (3 s) and sync replica timeout (10 s). */
+    /**
+     * On both sides of the default suspicion timeout, heartbeat timeout, lease (3 s) and sync replica timeout (10 s).
+     */
     private static final List<Long> DURATIONS_MILLIS = List.of(200L, 600L, 2_000L, 4_000L, 7_000L, 13_000L);
 
     /** The upper bounds of the gap to the next fault: the failover after a kill, that after a hang, and a lease. */

@@ -59,7 +59,10 @@ record EpisodeRoles(List<String> members, List<String> masters, List<Site> sites
                         .indexOf(target));
     }
 
-    /** The site that a fault takes from a group whose primary is then this member. A cut link takes the side that the group has given up. */
+    /**
+     * The site that a fault takes from a group whose primary is then this member. A cut link takes the side that the
+     * group has given up.
+     */
     Site lostSite(ScheduledFault fault, String primary) {
         return fault.kind() == ScheduledFault.Kind.CUT_LINK
                         && site(fault.target()).hosts().contains(primary)
@@ -96,14 +99,18 @@ record EpisodeRoles(List<String> members, List<String> masters, List<Site> sites
                 .collect(Collectors.toSet());
     }
 
-    /** True if every replica takes part in any failover, so that a write that a Redis replica has confirmed must survive. */
+    /**
+     * True if every replica takes part in any failover, so that a write that a Redis replica has confirmed must
+     * survive.
+     */
     boolean sparesReplicas(List<ScheduledFault> faults) {
         return Set.of(members.get(0)).containsAll(affectedMembers(faults));
     }
 
     /**
-     * True if {@code hactl why} promised that writes resume although the permanent faults stay. A member whose fault is healed counts as
-     * failed too if it may return without the history that a failover needs: a restarted replica, or a replaced primary.
+     * True if {@code hactl why} promised that writes resume although the permanent faults stay. A member whose fault is
+     * healed counts as failed too if it may return without the history that a failover needs: a restarted replica, or a
+     * replaced primary.
      */
     boolean promisesWrites(List<WhyView.Guarantee> guarantees, List<ScheduledFault> faults) {
         Set<String> lost = lostHosts(faults, members.get(0));

@@ -48,11 +48,16 @@ import org.haarbiter.testkit.workload.SharedCounter;
 import org.haarbiter.testkit.workload.WriteHistory.Acknowledgement;
 import org.jspecify.annotations.Nullable;
 
-/** Runs one episode on a healthy cluster. From the first fault to the verdict it sends no command, apart from a scheduled switchover. */
+/**
+ * Runs one episode on a healthy cluster. From the first fault to the verdict it sends no command, apart from a
+ * scheduled switchover.
+ */
 final class EpisodeRunner {
     private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
 
-    /** Allows for two failover cooldowns (10 s and 20 s), the sync replica timeout (10 s) and a server's crash recovery. */
+    /**
+     * Allows for two failover cooldowns (10 s and 20 s), the sync replica timeout (10 s) and a server's crash recovery.
+     */
     private static final Duration RESUME_TIMEOUT = Duration.ofSeconds(60);
 
     private static final Duration UNPROMISED_RESUME_TIMEOUT = Duration.ofSeconds(20);
@@ -356,7 +361,9 @@ final class EpisodeRunner {
                                 && (!cluster.spec().engine().isSql() || primaryCountsSyncSet(group)));
     }
 
-    /** Reads the guarantees again before a fault that comes long after the others, unless those have changed the roles. */
+    /**
+     * Reads the guarantees again before a fault that comes long after the others, unless those have changed the roles.
+     */
     private synchronized void beginIncident(int index) {
         if (faults.get(index).startMillis() - faults.get(index - 1).startMillis() >= INCIDENT_GAP_MILLIS
                 && roles.keepsQuorum(faults)) {
@@ -487,7 +494,10 @@ final class EpisodeRunner {
         return Polling.becomesTrue(timeout, POLL_INTERVAL, () -> clients.wroteThroughDnsSince(nanos));
     }
 
-    /** Waits for the processes and the condition, or records a violation. Gives up early if the arbiter keeps asking for a rebuild. */
+    /**
+     * Waits for the processes and the condition, or records a violation. Gives up early if the arbiter keeps asking for
+     * a rebuild.
+     */
     private boolean awaitMembers(Set<String> lostHosts, Predicate<GroupView> condition) {
         AtomicBoolean redundant = new AtomicBoolean();
         AtomicLong progressNanos = new AtomicLong(System.nanoTime());

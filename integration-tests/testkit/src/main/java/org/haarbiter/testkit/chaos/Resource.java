@@ -4,8 +4,8 @@ import java.util.Collections;
 import java.util.List;
 
 /**
- * What the endurance test measures of a master or an agent, and by how much it may rise. The tolerances cover compiled code, and the GTID
- * sets that each crash of a primary makes longer. The documentation repeats them.
+ * What the endurance test measures of a master or an agent, and by how much it may rise. The tolerances cover compiled
+ * code, and the GTID sets that each crash of a primary makes longer. The documentation repeats them.
  */
 enum Resource {
     /** The live objects after a full garbage collection. */
@@ -38,8 +38,9 @@ enum Resource {
     }
 
     /**
-     * By how much both the lowest and the highest value have risen from the second third of the samples to the last. The first third is the
-     * warm-up. A leak raises both. A single step, a spike, or a sawtooth that drops in either third leaves at least one unchanged.
+     * By how much both the lowest and the highest value have risen from the second third of the samples to the last.
+     * The first third is the warm-up. A leak raises both. A single step, a spike, or a sawtooth that drops in either
+     * third leaves at least one unchanged.
      *
      * @return 0 for fewer than three samples
      */

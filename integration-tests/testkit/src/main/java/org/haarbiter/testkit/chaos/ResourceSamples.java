@@ -21,8 +21,8 @@ import org.haarbiter.testkit.cluster.DaemonSetup.Daemon;
 import org.haarbiter.testkit.cluster.ProcessStats;
 
 /**
- * The samples of each {@link Resource} of one master or agent. They are appended to {@code NAME.csv} at once, and the largest classes of the
- * heap to {@code NAME-heap.txt}. Not thread-safe.
+ * The samples of each {@link Resource} of one master or agent. They are appended to {@code NAME.csv} at once, and the
+ * largest classes of the heap to {@code NAME-heap.txt}. Not thread-safe.
  */
 final class ResourceSamples {
     private static final Pattern HEAP_TOTAL = Pattern.compile("(?m)^Total +\\d+ +(\\d+)");
@@ -43,7 +43,10 @@ final class ResourceSamples {
         this.output = output;
     }
 
-    /** The JVM options that {@link #take} needs. Without the dead ratio, a full collection leaves no garbage that would count as live. */
+    /**
+     * The JVM options that {@link #take} needs. Without the dead ratio, a full collection leaves no garbage that would
+     * count as live.
+     */
     static String javaOptions(Daemon daemon) {
         return "-XX:-DisableAttachMechanism -XX:+StartAttachListener -XX:MarkSweepDeadRatio=0 -Djava.io.tmpdir="
                 + daemon.directory().toAbsolutePath();

@@ -80,7 +80,9 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
         }
     }
 
-    /** The hosts that it hits, by their roles at the start of the episode. A site includes its master and its clients. */
+    /**
+     * The hosts that it hits, by their roles at the start of the episode. A site includes its master and its clients.
+     */
     enum Target {
         PRIMARY(0),
         REPLICA1(1),
@@ -161,7 +163,9 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
                 || kind == Kind.CUT_MASTERS;
     }
 
-    /** Waits for the fault's duration and runs its repair, or adds the repair of a lasting fault to {@code unhealed}. */
+    /**
+     * Waits for the fault's duration and runs its repair, or adds the repair of a lasting fault to {@code unhealed}.
+     */
     void healWhenDue(Closeable repair, List<Closeable> unhealed) throws IOException, InterruptedException {
         if (isLasting()) {
             unhealed.add(repair);

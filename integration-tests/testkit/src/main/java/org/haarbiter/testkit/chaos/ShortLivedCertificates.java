@@ -42,9 +42,9 @@ import org.haarbiter.testkit.cluster.DaemonSetup.Daemon;
 import org.haarbiter.testkit.cluster.TestCluster;
 
 /**
- * A company CA that keeps replacing the key and the certificate of each master and agent, as cert-manager or Vault would. The built-in CA
- * cannot do that, because its certificates last a year. A connection ends when the certificate of its handshake expires, so every link is
- * also reconnected every 60 to 90 s. Thread-safe.
+ * A company CA that keeps replacing the key and the certificate of each master and agent, as cert-manager or Vault
+ * would. The built-in CA cannot do that, because its certificates last a year. A connection ends when the certificate
+ * of its handshake expires, so every link is also reconnected every 60 to 90 s. Thread-safe.
  */
 final class ShortLivedCertificates implements AutoCloseable {
     /** The name in the certificate of {@link #adminSockets}. */

@@ -17,7 +17,10 @@ import org.haarbiter.testkit.server.SqlServer;
 import org.haarbiter.testkit.workload.BankApplication;
 import org.haarbiter.testkit.workload.BankApplication.Attempt;
 
-/** A {@link BankApplication} in each client site, which lets {@code ha-client} resolve its lost commits. Each site has another driver. */
+/**
+ * A {@link BankApplication} in each client site, which lets {@code ha-client} resolve its lost commits. Each site has
+ * another driver.
+ */
 final class SiteBanks implements AutoCloseable {
     static final SiteBanks NONE = new SiteBanks(List.of());
 

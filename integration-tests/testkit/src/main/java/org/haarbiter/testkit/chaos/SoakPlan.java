@@ -16,8 +16,9 @@ import org.haarbiter.testkit.chaos.ScheduledFault.Kind;
 import org.haarbiter.testkit.chaos.ScheduledFault.Target;
 
 /**
- * The soak test: rounds of 20 pauses and one crash, what each may cost, and the table of what they did cost. A round pauses the primary's
- * process, host and link once in each range of lengths, and a replica and the leader once each. Not thread-safe.
+ * The soak test: rounds of 20 pauses and one crash, what each may cost, and the table of what they did cost. A round
+ * pauses the primary's process, host and link once in each range of lengths, and a replica and the leader once each.
+ * Not thread-safe.
  */
 final class SoakPlan {
     static final int PAUSES_PER_ROUND = 20;
@@ -36,7 +37,10 @@ final class SoakPlan {
     /** The least that is left of a Redis primary's lease when a pause begins. */
     private static final long REDIS_LEASE_MILLIS = (long) TIMING.minLeaseMillis() - TIMING.heartbeatIntervalMillis();
 
-    /** A row of the table. {@code range} is the index of its upper bound in {@link #BOUNDS_MILLIS}, or 0 for all lengths. */
+    /**
+     * A row of the table. {@code range} is the index of its upper bound in {@link #BOUNDS_MILLIS}, or 0 for all
+     * lengths.
+     */
     private record Row(String subject, int range) {
         static Row of(ScheduledFault fault) {
             if (fault.target() != Target.PRIMARY) {

@@ -18,8 +18,9 @@ import org.haarbiter.testkit.server.MysqlServer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The host of a master, or of a server and its agent. It restarts its processes as the units in {@code conf/systemd} do, with their hooks
- * but without their watchdog. Faults may overlap: a process resumes when the last one that holds it is closed. Thread-safe.
+ * The host of a master, or of a server and its agent. It restarts its processes as the units in {@code conf/systemd}
+ * do, with their hooks but without their watchdog. Faults may overlap: a process resumes when the last one that holds
+ * it is closed. Thread-safe.
  */
 final class SupervisedHost {
     private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(60);

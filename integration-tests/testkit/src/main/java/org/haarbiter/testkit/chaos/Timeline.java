@@ -12,7 +12,10 @@ import org.haarbiter.testkit.server.DatabaseServer;
 import org.haarbiter.testkit.workload.WriteHistory;
 import org.haarbiter.testkit.workload.WriteHistory.Acknowledgement;
 
-/** Records when an episode's faults happened, and draws them as SVG above its switches and the latency of each write. Thread-safe. */
+/**
+ * Records when an episode's faults happened, and draws them as SVG above its switches and the latency of each write.
+ * Thread-safe.
+ */
 final class Timeline {
     private static final int LEFT = 70;
     private static final int PLOT_WIDTH = 900;

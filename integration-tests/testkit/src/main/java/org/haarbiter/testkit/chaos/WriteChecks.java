@@ -25,8 +25,8 @@ final class WriteChecks {
     private WriteChecks() {}
 
     /**
-     * Checks that the counter was incremented once for each write, in an order that agrees with what the clients saw. Reports one example
-     * of each kind of violation.
+     * Checks that the counter was incremented once for each write, in an order that agrees with what the clients saw.
+     * Reports one example of each kind of violation.
      *
      * @param acks the acknowledged writes that must have survived
      * @param values the value that each increment was given, by the write's ID
@@ -97,7 +97,8 @@ final class WriteChecks {
     }
 
     /**
-     * Checks that the audit log accounts for a lost write: a switch between that write and the next surviving one must admit a loss.
+     * Checks that the audit log accounts for a lost write: a switch between that write and the next surviving one must
+     * admit a loss.
      *
      * @param sentMillis when the write was sent, on the wall clock
      * @param survivorMillis when the first surviving write that began after the lost one was acknowledged

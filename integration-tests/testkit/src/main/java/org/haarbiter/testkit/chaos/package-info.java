@@ -1,4 +1,6 @@
-/** The chaos test, {@code scripts/chaos.sh}: random, overlapping faults on real servers, judged by what the clients saw. */
+/**
+ * The chaos test, {@code scripts/chaos.sh}: random, overlapping faults on real servers, judged by what the clients saw.
+ */
 @NullMarked
 package org.haarbiter.testkit.chaos;
 

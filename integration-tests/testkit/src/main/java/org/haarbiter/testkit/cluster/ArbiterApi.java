@@ -111,7 +111,10 @@ public final class ArbiterApi {
         return log == null ? List.of() : log.switches();
     }
 
-    /** The same from the leader's state alone. A query of the audit files would fill a cache, which looks like a leak for hours. */
+    /**
+     * The same from the leader's state alone. A query of the audit files would fill a cache, which looks like a leak
+     * for hours.
+     */
     public List<SwitchView> recentSwitches(String group) {
         AuditLogView log = queryLeader("/v1/log?after=1&group=" + group, AuditLogView.class);
         return log == null ? List.of() : log.switches();
@@ -205,7 +208,10 @@ public final class ArbiterApi {
                 && group.dns().state().equals("current");
     }
 
-    /** True if every replica that could acknowledge does so, except those in the primary's site if the group must survive that site. */
+    /**
+     * True if every replica that could acknowledge does so, except those in the primary's site if the group must
+     * survive that site.
+     */
     private static boolean hasDesiredSyncSet(GroupView group) {
         if (!group.guarantees().durability().startsWith("lossless")
                 || !group.engine().matches("mysql|mariadb")) {
@@ -248,7 +254,10 @@ public final class ArbiterApi {
                         && m.writes().writable());
     }
 
-    /** Returns the last 1,000 audit log events other than switches, newest first. Empty if the wait for a leader times out. */
+    /**
+     * Returns the last 1,000 audit log events other than switches, newest first. Empty if the wait for a leader times
+     * out.
+     */
     public List<EventView> events() {
         AuditLogView log = queryLeader("/v1/log?limit=1000", AuditLogView.class);
         return log == null ? List.of() : log.events();
@@ -264,7 +273,10 @@ public final class ArbiterApi {
         return getLocal(admin, "/v1/status", StatusView.class);
     }
 
-    /** Returns one master's view of the quorum, or null if it does not respond. Unlike the status, it is not cached for a second. */
+    /**
+     * Returns one master's view of the quorum, or null if it does not respond. Unlike the status, it is not cached for
+     * a second.
+     */
     public @Nullable MastersView localMasters(HostPort admin) {
         return getLocal(admin, "/v1/masters", MastersView.class);
     }

@@ -23,9 +23,9 @@ import org.jspecify.annotations.Nullable;
 import org.testcontainers.containers.ComposeContainer;
 
 /**
- * The shipped {@code compose.yaml}, started by Testcontainers with three masters and one group, which is named after its engine.
- * {@code scripts/containers.sh} provides the Docker engine and the image names. The engine must be local, because clients connect to
- * the containers' own addresses. Not thread-safe.
+ * The shipped {@code compose.yaml}, started by Testcontainers with three masters and one group, which is named after
+ * its engine. {@code scripts/containers.sh} provides the Docker engine and the image names. The engine must be local,
+ * because clients connect to the containers' own addresses. Not thread-safe.
  */
 public final class ComposeStack implements AutoCloseable {
     /** The number of members of each group in {@code compose.yaml}. */

@@ -61,7 +61,8 @@ public final class ContainerFailover {
     }
 
     /**
-     * Injects the fault while a client writes through the DNS name, and checks the history. The fault lasts until {@link #heal}.
+     * Injects the fault while a client writes through the DNS name, and checks the history. The fault lasts until
+     * {@link #heal}.
      *
      * @param firstId the first ID to write; the run may use {@link FailoverRun#IDS_PER_RUN} IDs
      * @param pinnedClient adds a client that writes to the old primary throughout, over a network that no fault affects
@@ -122,7 +123,10 @@ public final class ContainerFailover {
         }
     }
 
-    /** Ends the fault. A hung server needs no help: its agent kills it once its lease has expired, and Docker restarts it. */
+    /**
+     * Ends the fault. A hung server needs no help: its agent kills it once its lease has expired, and Docker restarts
+     * it.
+     */
     public void heal() throws IOException {
         switch (fault) {
             case KILL -> stack.compose("start", member);

@@ -31,13 +31,16 @@ import org.haarbiter.testkit.server.MysqlServer;
 import org.haarbiter.testkit.server.SqlServer;
 
 /**
- * Crashes the primary of a MySQL group of three under load, restarts it as its systemd unit would, and compares all members once it has
- * rejoined. Not thread-safe.
+ * Crashes the primary of a MySQL group of three under load, restarts it as its systemd unit would, and compares all
+ * members once it has rejoined. Not thread-safe.
  */
 public final class CrashRejoinScenario implements AutoCloseable {
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
 
-    /** What happens besides the crash. Except in {@link #PLAIN_KILL}, the replicas are cut off first, so that commits wait. */
+    /**
+     * What happens besides the crash. Except in {@link #PLAIN_KILL}, the replicas are cut off first, so that commits
+     * wait.
+     */
     public enum Variant {
         /** Nothing. */
         PLAIN_KILL,
@@ -53,7 +56,10 @@ public final class CrashRejoinScenario implements AutoCloseable {
         STARTED_WITHOUT_HOOK,
         /** Semi-sync is disabled before the crash, so that the waiting transactions are committed. */
         COMMITTED_TAIL,
-        /** As {@link #COMMITTED_TAIL}, and the agent misses a start with {@code innodb_force_recovery} after the truncation. */
+        /**
+         * As {@link #COMMITTED_TAIL}, and the agent misses a start with {@code innodb_force_recovery} after the
+         * truncation.
+         */
         FORCED_START,
         /** The load includes statements that crash recovery cannot undo. */
         IRREVERSIBLE;
@@ -111,7 +117,8 @@ public final class CrashRejoinScenario implements AutoCloseable {
     }
 
     /**
-     * Crashes the primary, and waits until it is a replica. A member with errant transactions is rebuilt with {@code hactl}.
+     * Crashes the primary, and waits until it is a replica. A member with errant transactions is rebuilt with
+     * {@code hactl}.
      *
      * @throws IllegalStateException if the members' data differs, or an acknowledged write is lost
      */
@@ -285,7 +292,10 @@ public final class CrashRejoinScenario implements AutoCloseable {
         Files.writeString(file, settings);
     }
 
-    /** The steps of a truncation are less than a millisecond apart, so the killing thread must preempt the agent. That needs root. */
+    /**
+     * The steps of a truncation are less than a millisecond apart, so the killing thread must preempt the agent. That
+     * needs root.
+     */
     private static void useRealTimePriority() {
         try {
             Path thread = Files.readSymbolicLink(Path.of("/proc/thread-self"));
@@ -327,7 +337,10 @@ public final class CrashRejoinScenario implements AutoCloseable {
         return note;
     }
 
-    /** Kills the server around the time of its binary log recovery, which follows the creation of InnoDB's temporary tablespace. */
+    /**
+     * Kills the server around the time of its binary log recovery, which follows the creation of InnoDB's temporary
+     * tablespace.
+     */
     private void killDuringStart(SqlServer server) throws IOException, InterruptedException {
         Path temp = server.dataDir().resolve("ibtmp1");
         long startMillis = System.currentTimeMillis();

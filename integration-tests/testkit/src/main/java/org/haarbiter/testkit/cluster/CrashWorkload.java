@@ -15,8 +15,8 @@ import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.server.SqlServer;
 
 /**
- * Sessions that run DML, DDL, XA transactions and log rotations on a MySQL primary until it crashes. They log in as root, so that offline
- * mode cuts off only the replicas.
+ * Sessions that run DML, DDL, XA transactions and log rotations on a MySQL primary until it crashes. They log in as
+ * root, so that offline mode cuts off only the replicas.
  */
 final class CrashWorkload {
     static final String[] SCHEMA = {

@@ -10,7 +10,10 @@ import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
 
-/** The {@code ha-master} or {@code ha-agent} processes of a test cluster. Each has a directory with its configuration file and log. */
+/**
+ * The {@code ha-master} or {@code ha-agent} processes of a test cluster. Each has a directory with its configuration
+ * file and log.
+ */
 final class DaemonProcesses {
     private final String program;
     private final Path workDir;

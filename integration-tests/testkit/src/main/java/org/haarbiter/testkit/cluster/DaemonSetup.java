@@ -24,7 +24,9 @@ public interface DaemonSetup {
     /** A master or an agent, and the directory of its files. */
     record Daemon(boolean master, String name, Host host, Path directory) {}
 
-    /** Creates the files that the process needs before its first start, and returns further lines of its configuration. */
+    /**
+     * Creates the files that the process needs before its first start, and returns further lines of its configuration.
+     */
     default String prepare(Daemon daemon) throws IOException {
         return "";
     }

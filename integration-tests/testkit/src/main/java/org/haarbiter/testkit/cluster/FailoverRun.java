@@ -91,8 +91,8 @@ public final class FailoverRun {
     }
 
     /**
-     * Runs one failover; the group must be healthy. A killed or hung server is left in that state; a partition is removed
-     * at the end.
+     * Runs one failover; the group must be healthy. A killed or hung server is left in that state; a partition is
+     * removed at the end.
      */
     public static Result run(TestCluster cluster, HaSystem system, Spec spec) throws IOException {
         return run(cluster, system, spec, system.awaitRecovered(TIMEOUT));

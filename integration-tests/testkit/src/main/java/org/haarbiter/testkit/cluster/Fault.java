@@ -11,7 +11,10 @@ public enum Fault {
     HANG,
     /** The primary's host is isolated from all other hosts. */
     PARTITION,
-    /** The primary's host loses power: its server, its agent and its unsynced pages are gone, and no connection is reset. */
+    /**
+     * The primary's host loses power: its server, its agent and its unsynced pages are gone, and no connection is
+     * reset.
+     */
     POWER_LOSS,
     /** Not a fault: an operator switches over from a healthy primary. */
     SWITCHOVER;

@@ -96,8 +96,8 @@ final class FaultContext {
     }
 
     /**
-     * The hosts of the servers and clients in the primary's site, and the leader's host. The leader is the only master among them, so
-     * the other masters are a majority.
+     * The hosts of the servers and clients in the primary's site, and the leader's host. The leader is the only master
+     * among them, so the other masters are a majority.
      */
     List<VirtualNetwork.Node> primarySiteWithLeader() {
         List<VirtualNetwork.Node> side =

@@ -14,8 +14,8 @@ import org.haarbiter.testkit.workload.DataClient;
  * @param name the name used on the command line
  * @param runByDefault true if the scenario runs when no scenario is selected by name
  * @param engines the engines to which the scenario applies
- * @param ackingReplicaMayBeLost true if a replica that acknowledged writes may be unreachable while another is promoted. Writes
- * that only this replica received may then be lost, unless the group is lossless
+ * @param ackingReplicaMayBeLost true if a replica that acknowledged writes may be unreachable while another is
+ *     promoted. Writes that only this replica received may then be lost, unless the group is lossless
  * @param seconds the duration of the fault; 0 if it is undone immediately after injection
  * @param setup prepares the test cluster for the fault
  * @param expectation the expected reaction of the arbiter

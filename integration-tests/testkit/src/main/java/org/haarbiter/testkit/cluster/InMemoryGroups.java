@@ -105,8 +105,9 @@ final class InMemoryGroups implements AutoCloseable {
     }
 
     /**
-     * Since Linux 6.16, a process's futex hash table is sized by the number of CPUs. With the thousands of threads of 750
-     * agents on two CPUs, searching it took a quarter of the machine. Older kernels reject the call, and do not need it.
+     * Since Linux 6.16, a process's futex hash table is sized by the number of CPUs. With the thousands of threads of
+     * 750 agents on two CPUs, searching it took a quarter of the machine. Older kernels reject the call, and do not
+     * need it.
      */
     private static void enlargeFutexTable() {
         Native.load("c", LibC.class).prctl(PR_FUTEX_HASH, PR_FUTEX_HASH_SET_SLOTS, FUTEX_SLOTS, 0, 0);

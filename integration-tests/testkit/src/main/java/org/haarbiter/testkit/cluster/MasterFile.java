@@ -6,7 +6,10 @@ import org.haarbiter.master.daemon.SharedSettings;
 public final class MasterFile {
     private MasterFile() {}
 
-    /** Moves the shared keys into {@code initial-settings}, which is the last section. They may name a file anywhere, by its absolute path. */
+    /**
+     * Moves the shared keys into {@code initial-settings}, which is the last section. They may name a file anywhere, by
+     * its absolute path.
+     */
     public static String of(String yaml) {
         StringBuilder own = new StringBuilder();
         StringBuilder initial = new StringBuilder();

@@ -23,8 +23,9 @@ import redis.clients.jedis.JedisCluster;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * An application that adds numbers to a set in one shard of a {@link TestRedisCluster}, one at a time, on its own thread. After a failed
- * write it reloads the slot map and continues, as {@code docs/how-to/redis-cluster.md} recommends. Thread-safe.
+ * An application that adds numbers to a set in one shard of a {@link TestRedisCluster}, one at a time, on its own
+ * thread. After a failed write it reloads the slot map and continues, as {@code docs/how-to/redis-cluster.md}
+ * recommends. Thread-safe.
  */
 public final class RedisClusterWriter implements AutoCloseable {
     /** The client libraries. */

@@ -17,7 +17,10 @@ import org.haarbiter.testkit.server.DatabaseServer;
 import org.haarbiter.testkit.workload.HistoryChecker;
 import org.jspecify.annotations.Nullable;
 
-/** The checks that scripted fault scenarios and chaos episodes share. Each returns a message for each violation. Not thread-safe. */
+/**
+ * The checks that scripted fault scenarios and chaos episodes share. Each returns a message for each violation. Not
+ * thread-safe.
+ */
 public final class RunVerifier {
     private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(90);
     private static final int MAX_MESSAGES = 10;
@@ -79,7 +82,8 @@ public final class RunVerifier {
     }
 
     /**
-     * A partitioned former primary serves reads until its lease expires. Reads that are much staler mean that it was not fenced.
+     * A partitioned former primary serves reads until its lease expires. Reads that are much staler mean that it was
+     * not fenced.
      *
      * @param acceptedMillis a longer staleness that the caller accepts; 0 for none
      */
@@ -119,7 +123,10 @@ public final class RunVerifier {
         return differences;
     }
 
-    /** The agent of a former primary closes client connections for a while, so a failed read is repeated until the timeout. */
+    /**
+     * The agent of a former primary closes client connections for a while, so a failed read is repeated until the
+     * timeout.
+     */
     private static boolean isEqual(DataSummary summary, DatabaseServer primary, DatabaseServer server) {
         try {
             return summary.of(primary).equals(summary.of(server));

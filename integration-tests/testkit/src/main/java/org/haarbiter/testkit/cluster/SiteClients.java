@@ -73,11 +73,13 @@ public final class SiteClients implements AutoCloseable {
     }
 
     /**
-     * Starts clients that behave like applications, and wait 10 s for a response. In each site, one inserts on any writable member (on Redis
-     * with {@code WAIT}), one increments the counter in transactions through the DNS name, and one reads.
+     * Starts clients that behave like applications, and wait 10 s for a response. In each site, one inserts on any
+     * writable member (on Redis with {@code WAIT}), one increments the counter in transactions through the DNS name,
+     * and one reads.
      *
      * @param queryTimeoutSeconds as in {@link ClientBehavior}
-     * @param requestsPerSecond the rate of a further application in the north, as in {@link WriteWorkload#startOpenLoop}; 0 for none
+     * @param requestsPerSecond the rate of a further application in the north, as in
+     *     {@link WriteWorkload#startOpenLoop}; 0 for none
      */
     public static SiteClients startApplications(
             TestCluster cluster, long firstId, SharedCounter counter, int queryTimeoutSeconds, int requestsPerSecond) {
@@ -149,7 +151,10 @@ public final class SiteClients implements AutoCloseable {
         }
     }
 
-    /** True if a client of the DNS name has had a write acknowledged that it sent after the given {@link System#nanoTime()}. */
+    /**
+     * True if a client of the DNS name has had a write acknowledged that it sent after the given
+     * {@link System#nanoTime()}.
+     */
     public boolean wroteThroughDnsSince(long nanos) {
         return writeClients.stream()
                 .filter(client -> client.target() instanceof WriteWorkload.DnsName)

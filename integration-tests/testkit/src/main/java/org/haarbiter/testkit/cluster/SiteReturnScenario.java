@@ -24,10 +24,11 @@ import org.haarbiter.testkit.server.SqlServer;
 import org.haarbiter.testkit.workload.WriteWorkload;
 
 /**
- * Real MySQL and MariaDB groups lose the site of their primaries under load. The site returns with errant transactions, and the
- * arbiter rebuilds its members without a command. Needs root. Not thread-safe.
+ * Real MySQL and MariaDB groups lose the site of their primaries under load. The site returns with errant transactions,
+ * and the arbiter rebuilds its members without a command. Needs root. Not thread-safe.
  *
- * <p>The MySQL group has a replica in the lost site too. It receives commits that lack their second ack, so it diverges without a crash.
+ * <p>The MySQL group has a replica in the lost site too. It receives commits that lack their second ack, so it diverges
+ * without a crash.
  */
 public final class SiteReturnScenario {
     /** The fleet's bandwidth limit, in MiB/s. There is one slot. */
@@ -177,7 +178,10 @@ public final class SiteReturnScenario {
         }
     }
 
-    /** Gives a fenced MariaDB primary an errant transaction. It would otherwise drop its waiting commits, and need no rebuild. */
+    /**
+     * Gives a fenced MariaDB primary an errant transaction. It would otherwise drop its waiting commits, and need no
+     * rebuild.
+     */
     private static void diverge(SqlServer oldPrimary) {
         Polling.await(oldPrimary.name() + " is fenced", TIMEOUT)
                 .pollInterval(POLL_INTERVAL)
@@ -229,7 +233,10 @@ public final class SiteReturnScenario {
                 });
     }
 
-    /** Samples the traffic of a member that is being rebuilt. Like systemd, restarts an old primary that its agent has killed. */
+    /**
+     * Samples the traffic of a member that is being rebuilt. Like systemd, restarts an old primary that its agent has
+     * killed.
+     */
     private void watch(LoadedGroup group, GroupView view) throws IOException {
         for (SqlServer server : group.north()) {
             if (view.members().stream()
@@ -255,7 +262,10 @@ public final class SiteReturnScenario {
         throw new IOException("the host of " + server.name() + " has no eth0");
     }
 
-    /** The bytes in a host's TCP receive buffers. A throttle paces the reads, and the kernel may buffer tens of MiB ahead of them. */
+    /**
+     * The bytes in a host's TCP receive buffers. A throttle paces the reads, and the kernel may buffer tens of MiB
+     * ahead of them.
+     */
     private static long unreadBytes(Path net) throws IOException {
         long bytes = 0;
         for (Path table : List.of(net.resolve("tcp"), net.resolve("tcp6"))) {

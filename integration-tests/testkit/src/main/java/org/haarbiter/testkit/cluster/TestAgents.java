@@ -81,13 +81,18 @@ public final class TestAgents {
                                 "$1: " + file.toAbsolutePath().getParent() + "/"));
     }
 
-    /** Stops an agent gracefully and starts it with another launcher, as an upgrade does. Does not wait for it to be ready. */
+    /**
+     * Stops an agent gracefully and starts it with another launcher, as an upgrade does. Does not wait for it to be
+     * ready.
+     */
     public void upgrade(String server, Path launcher) throws IOException {
         processes.restart(
                 server, topology.host(server), List.of(launcher.toAbsolutePath().toString()));
     }
 
-    /** Restarts an agent with these environment variables, each as {@code NAME=VALUE}. Does not wait for it to be ready. */
+    /**
+     * Restarts an agent with these environment variables, each as {@code NAME=VALUE}. Does not wait for it to be ready.
+     */
     public void restart(String server, List<String> environment) throws IOException {
         processes.restart(server, topology.host(server), processes.launcher(environment));
     }
@@ -107,7 +112,10 @@ public final class TestAgents {
         return new HostPort(server.address().host(), METRICS_PORT + servers.number(server));
     }
 
-    /** Writes the configuration of a database server's agent. {@code number} is the member's position in its group, from 1. */
+    /**
+     * Writes the configuration of a database server's agent. {@code number} is the member's position in its group,
+     * from 1.
+     */
     public ChildProcess configure(String groupName, int number, DatabaseServer server, TestClusterSpec.Engine engine)
             throws IOException {
         Path directory = Files.createDirectories(processes.directory(server.name()));
@@ -162,7 +170,9 @@ public final class TestAgents {
         return processes.configure(server.name(), topology.host(server.name()), config);
     }
 
-    /** Writes the configuration of an Elasticsearch node's agent, with additional lines for its {@code server} section. */
+    /**
+     * Writes the configuration of an Elasticsearch node's agent, with additional lines for its {@code server} section.
+     */
     public ChildProcess configureNode(
             String groupName,
             String alias,

@@ -22,8 +22,8 @@ import org.haarbiter.testkit.server.ServerSpec;
 import org.haarbiter.testkit.server.SqlServer;
 
 /**
- * A complete deployment: masters, a group of database servers with their agents, and a DNS server. All are real processes, started as an
- * operator would start them, with their files in the work directory. Not thread-safe.
+ * A complete deployment: masters, a group of database servers with their agents, and a DNS server. All are real
+ * processes, started as an operator would start them, with their files in the work directory. Not thread-safe.
  */
 public final class TestCluster implements AutoCloseable {
     /** The masters' {@code cluster-id}. */
@@ -74,7 +74,10 @@ public final class TestCluster implements AutoCloseable {
         });
     }
 
-    /** As {@link #open(TestClusterSpec)}, with a factory that chooses the version of each MySQL server of the main group. */
+    /**
+     * As {@link #open(TestClusterSpec)}, with a factory that chooses the version of each MySQL server of the main
+     * group.
+     */
     public static TestCluster open(TestClusterSpec spec, Function<ServerSpec, SqlServer> mysqlFactory)
             throws IOException, SQLException {
         return open(spec, mysqlFactory, List.of());
@@ -93,7 +96,8 @@ public final class TestCluster implements AutoCloseable {
     }
 
     /**
-     * Starts only the hosts and the main group's servers, with stock settings, for another HA system to manage. Does not start replication.
+     * Starts only the hosts and the main group's servers, with stock settings, for another HA system to manage. Does
+     * not start replication.
      *
      * @param settings additional lines for each server's configuration file
      */
@@ -107,9 +111,9 @@ public final class TestCluster implements AutoCloseable {
     }
 
     /**
-     * Starts the control of a run with this specification: the same hosts, disks and servers, but with stock settings, and
-     * without masters and agents. The first server is the primary, also after a restart, and the write name points to it.
-     * Returns when the replicas are connected. Not for Elasticsearch.
+     * Starts the control of a run with this specification: the same hosts, disks and servers, but with stock settings,
+     * and without masters and agents. The first server is the primary, also after a restart, and the write name points
+     * to it. Returns when the replicas are connected. Not for Elasticsearch.
      *
      * @param semiSync whether a SQL commit waits for one replica, up to the server's default timeout of 10 s
      */
@@ -236,7 +240,8 @@ public final class TestCluster implements AutoCloseable {
     }
 
     /**
-     * Starts an additional group for the same masters: three servers with their agents. The servers' names begin with the group's.
+     * Starts an additional group for the same masters: three servers with their agents. The servers' names begin with
+     * the group's.
      *
      * @param number 1 to 99; determines the group's addresses
      */
@@ -259,7 +264,10 @@ public final class TestCluster implements AutoCloseable {
         return added;
     }
 
-    /** Waits until the primary is writable, all other members replicate from it, and DNS resolves to it. Returns the primary. */
+    /**
+     * Waits until the primary is writable, all other members replicate from it, and DNS resolves to it. Returns the
+     * primary.
+     */
     public DatabaseServer awaitPrimary(Duration timeout) {
         return database(api().awaitSteady(GROUP, timeout));
     }
@@ -270,8 +278,8 @@ public final class TestCluster implements AutoCloseable {
     }
 
     /**
-     * Waits until all members are healthy. Like an operator, it restarts a server that has exited and rebuilds one that has diverged; either
-     * can be necessary after a kill under load.
+     * Waits until all members are healthy. Like an operator, it restarts a server that has exited and rebuilds one that
+     * has diverged; either can be necessary after a kill under load.
      *
      * @param timeout applies to each wait
      */

@@ -23,7 +23,8 @@ import org.haarbiter.testkit.server.BaseSettings;
  * one-machine layout
  * @param embeddedDns true if the masters serve the zone; false if they send dynamic updates
  * to BIND
- * @param memberSites the site of each server, one of {@link TestTopology#SITES}; if empty, the first half is in the north
+ * @param memberSites the site of each server, one of {@link TestTopology#SITES}; if empty, the first half is in the
+ *     north
  * @param productDefaults true to omit the arbiter's settings that make tests faster, such as no failover cooldown
  * @param serverSettings the settings of the main group's servers
  * @param disks true for {@link TestDisks}, which a power loss needs
@@ -90,17 +91,21 @@ public record TestClusterSpec(
     public enum Layout {
         /** Everything is on this machine. */
         ONE_MACHINE,
-        /** Each database server, or each node of a cluster, has a host of its own, with its agent. All other processes share one host. */
+        /**
+         * Each database server, or each node of a cluster, has a host of its own, with its agent. All other processes
+         * share one host.
+         */
         SEPARATE_HOSTS,
         /**
-         * As {@link #SEPARATE_HOSTS}, with IPv6. The agents hold {@link TestTopology#VIRTUAL_IPS}, and the servers listen on all addresses.
-         * Not for Elasticsearch.
+         * As {@link #SEPARATE_HOSTS}, with IPv6. The agents hold {@link TestTopology#VIRTUAL_IPS}, and the servers
+         * listen on all addresses. Not for Elasticsearch.
          */
         VIRTUAL_IP,
         /**
-         * Each database server or cluster node, each master, and the DNS server have a host of their own. The hosts are in three sites. The
-         * first half of the servers and the first master are in {@code north}. The other servers and the second master are in {@code south}.
-         * The third master and DNS are in {@code west}. North and south have a host for clients.
+         * Each database server or cluster node, each master, and the DNS server have a host of their own. The hosts are
+         * in three sites. The first half of the servers and the first master are in {@code north}. The other servers
+         * and the second master are in {@code south}. The third master and DNS are in {@code west}. North and south
+         * have a host for clients.
          */
         SITES
     }
@@ -175,7 +180,10 @@ public record TestClusterSpec(
                 engine == Engine.ELASTICSEARCH ? "drain-timeout-millis: 60000\n" : "");
     }
 
-    /** Three masters and one server for each of {@code memberSites}, in the layout {@link Layout#SITES}, with the product's defaults. */
+    /**
+     * Three masters and one server for each of {@code memberSites}, in the layout {@link Layout#SITES}, with the
+     * product's defaults.
+     */
     public static TestClusterSpec withProductDefaults(
             Engine engine, List<String> memberSites, Path workDir, String masterSettings) {
         return new TestClusterSpec(
@@ -204,12 +212,18 @@ public record TestClusterSpec(
         return with(copy -> copy.members = count);
     }
 
-    /** A copy with one master, for tests of servers and agents. Each further master costs about 10 s of CPU time in a short test. */
+    /**
+     * A copy with one master, for tests of servers and agents. Each further master costs about 10 s of CPU time in a
+     * short test.
+     */
     public TestClusterSpec withOneMaster() {
         return with(copy -> copy.masters = 1);
     }
 
-    /** A copy with all members in the north, so that every replica acknowledges commits. Call it after {@link #withMembers}. */
+    /**
+     * A copy with all members in the north, so that every replica acknowledges commits. Call it after
+     * {@link #withMembers}.
+     */
     public TestClusterSpec inOneSite() {
         return with(copy -> copy.memberSites = Collections.nCopies(members, "north"));
     }

@@ -11,9 +11,10 @@ import java.util.TreeMap;
 import org.haarbiter.testkit.LoopbackDisk;
 
 /**
- * The disks of a {@link TestCluster}, which lose their unsynced pages with their host's power. They hold the masters' Raft
- * logs, and the data and the agents' state of a MySQL, MariaDB or Redis main group. Log files are not on them, so that they
- * explain what preceded a power loss. Needs root. Once the cluster has started, different hosts may be used concurrently.
+ * The disks of a {@link TestCluster}, which lose their unsynced pages with their host's power. They hold the masters'
+ * Raft logs, and the data and the agents' state of a MySQL, MariaDB or Redis main group. Log files are not on them, so
+ * that they explain what preceded a power loss. Needs root. Once the cluster has started, different hosts may be used
+ * concurrently.
  */
 public final class TestDisks {
     /** The images are sparse. */

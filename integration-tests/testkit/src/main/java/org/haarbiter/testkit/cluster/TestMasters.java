@@ -16,7 +16,9 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Polling;
 
-/** The {@code ha-master} processes of a {@link TestCluster}, named {@code m1}, {@code m2} and so on. Not thread-safe. */
+/**
+ * The {@code ha-master} processes of a {@link TestCluster}, named {@code m1}, {@code m2} and so on. Not thread-safe.
+ */
 public final class TestMasters {
     // A master listens on each of these ports plus its number.
     private static final int RAFT_PORT = 17_100;
@@ -157,7 +159,10 @@ public final class TestMasters {
         return Integer.parseInt(name.substring(1));
     }
 
-    /** Stops a master gracefully and starts it with another launcher, as an upgrade does. Does not wait for it to be ready. */
+    /**
+     * Stops a master gracefully and starts it with another launcher, as an upgrade does. Does not wait for it to be
+     * ready.
+     */
     public void upgrade(String name, Path launcher) throws IOException {
         processes.restart(
                 name,
@@ -165,7 +170,10 @@ public final class TestMasters {
                 List.of(launcher.toAbsolutePath().toString()));
     }
 
-    /** Restarts a master with these environment variables, each as {@code NAME=VALUE}, and waits until it knows a leader. */
+    /**
+     * Restarts a master with these environment variables, each as {@code NAME=VALUE}, and waits until it knows a
+     * leader.
+     */
     void restart(String name, List<String> environment) throws IOException {
         processes.restart(name, topology.masterHost(number(name)), processes.launcher(environment));
         if (!Polling.becomesTrue(TestCluster.START_TIMEOUT, Duration.ofMillis(20), () -> {
@@ -190,7 +198,10 @@ public final class TestMasters {
         return status == null ? "" : status.leader();
     }
 
-    /** Makes this master the leader. Retries while the transfer is rejected, for example because that master is still starting. */
+    /**
+     * Makes this master the leader. Retries while the transfer is rejected, for example because that master is still
+     * starting.
+     */
     public void transferLeadership(String name, Duration timeout) throws IOException {
         AdminCommand transfer =
                 new AdminCommand.TransferLeader(address(number(name), RAFT_PORT).toString(), "test", "test setup");

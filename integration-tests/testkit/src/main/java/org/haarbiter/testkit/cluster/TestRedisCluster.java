@@ -23,8 +23,9 @@ import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.Jedis;
 
 /**
- * A Redis Cluster of three shards on loopback addresses, optionally with masters and agents. Shard N is the group {@code cache-N}, with the
- * primary {@code aN} and the replica {@code bN}. Each of three sites has one primary and another shard's replica. Not thread-safe.
+ * A Redis Cluster of three shards on loopback addresses, optionally with masters and agents. Shard N is the group
+ * {@code cache-N}, with the primary {@code aN} and the replica {@code bN}. Each of three sites has one primary and
+ * another shard's replica. Not thread-safe.
  */
 public final class TestRedisCluster implements AutoCloseable {
     /** The number of shards. */
@@ -50,7 +51,10 @@ public final class TestRedisCluster implements AutoCloseable {
         this.workDir = workDir;
     }
 
-    /** Starts the nodes with this {@code cluster-node-timeout}, and waits until each replica is in sync and known to all nodes. */
+    /**
+     * Starts the nodes with this {@code cluster-node-timeout}, and waits until each replica is in sync and known to all
+     * nodes.
+     */
     public void startNodes(int nodeTimeoutMillis) throws IOException {
         for (int shard = 1; shard <= SHARDS; shard++) {
             startNode("a" + shard, "127.8.7." + shard, nodeTimeoutMillis);
@@ -99,7 +103,10 @@ public final class TestRedisCluster implements AutoCloseable {
         node.awaitReady(TIMEOUT);
     }
 
-    /** Waits until every node knows all replicas, suspects no node, and is in sync. Only then would every primary grant its vote. */
+    /**
+     * Waits until every node knows all replicas, suspects no node, and is in sync. Only then would every primary grant
+     * its vote.
+     */
     public void awaitConverged() {
         awaitOnAllNodes("agree on the replicas", root -> {
             String known = root.clusterNodes();

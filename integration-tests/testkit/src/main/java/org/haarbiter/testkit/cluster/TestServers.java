@@ -185,8 +185,9 @@ public final class TestServers {
     }
 
     /**
-     * Sets the clusters up as an operator would without the arbiter: the first is writable, and a stream consumer feeds each. The consumers
-     * run on the DNS server's host, so in the multi-site layout they cannot reach a cluster in a partitioned site.
+     * Sets the clusters up as an operator would without the arbiter: the first is writable, and a stream consumer feeds
+     * each. The consumers run on the DNS server's host, so in the multi-site layout they cannot reach a cluster in a
+     * partitioned site.
      */
     private ReplicatedGroup<ElasticsearchCluster> startConsumers(ReplicatedGroup<ElasticsearchCluster> started)
             throws IOException {

@@ -8,7 +8,9 @@ import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.VirtualNetwork;
 import org.jspecify.annotations.Nullable;
 
-/** The hosts, sites and IP addresses of a {@link TestCluster}. In the one-machine layout, every host is the local one. */
+/**
+ * The hosts, sites and IP addresses of a {@link TestCluster}. In the one-machine layout, every host is the local one.
+ */
 public final class TestTopology {
     /** The main group's IPv4 and IPv6 address in the layout {@link TestClusterSpec.Layout#VIRTUAL_IP}. */
     public static final List<String> VIRTUAL_IPS = List.of("127.77.0.250", "fd77::250");
@@ -60,7 +62,10 @@ public final class TestTopology {
         return spec.engine().label() + "-" + number;
     }
 
-    /** The names of a member's servers, which are also those of their hosts: one, or the nodes of an Elasticsearch cluster. */
+    /**
+     * The names of a member's servers, which are also those of their hosts: one, or the nodes of an Elasticsearch
+     * cluster.
+     */
     List<String> serverHosts(int number) {
         String member = memberName(number);
         if (spec.engine() != TestClusterSpec.Engine.ELASTICSEARCH) {

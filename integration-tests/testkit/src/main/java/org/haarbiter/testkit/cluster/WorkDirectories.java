@@ -22,8 +22,8 @@ public final class WorkDirectories {
     private WorkDirectories() {}
 
     /**
-     * Creates a work directory, on tmpfs if there is enough space. Durable servers that share a disk delay each other, unlike servers on
-     * separate hosts.
+     * Creates a work directory, on tmpfs if there is enough space. Durable servers that share a disk delay each other,
+     * unlike servers on separate hosts.
      */
     public static Path create(String prefix) throws IOException {
         Path memory = Path.of("/dev/shm");
@@ -49,7 +49,9 @@ public final class WorkDirectories {
         return workDir;
     }
 
-    /** Copies the logs, and the configuration files without secrets, to a permanent directory. Returns that directory. */
+    /**
+     * Copies the logs, and the configuration files without secrets, to a permanent directory. Returns that directory.
+     */
     public static Path saveLogs(Path workDir, Path directory) throws IOException {
         Files.createDirectories(directory);
         // Unlike Files, File tolerates the temporary files that running servers delete meanwhile.

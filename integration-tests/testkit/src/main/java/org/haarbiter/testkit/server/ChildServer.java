@@ -154,7 +154,9 @@ public abstract class ChildServer implements DatabaseServer {
         start();
     }
 
-    /** Deletes the data directory, with retries: an agent's disk canary may write its file into the directory meanwhile. */
+    /**
+     * Deletes the data directory, with retries: an agent's disk canary may write its file into the directory meanwhile.
+     */
     private void deleteData() throws IOException {
         for (int attempt = 1; Files.exists(dataDir()); attempt++) {
             try {

@@ -6,8 +6,8 @@ import java.time.Duration;
 import org.haarbiter.common.model.HostPort;
 
 /**
- * A real database server. Unless it has {@link BaseSettings#STOCK}, it starts fenced, even after a kill: it is read-only and does
- * not replicate. Thread-safe.
+ * A real database server. Unless it has {@link BaseSettings#STOCK}, it starts fenced, even after a kill: it is
+ * read-only and does not replicate. Thread-safe.
  */
 public interface DatabaseServer extends AutoCloseable {
 
@@ -63,12 +63,14 @@ public interface DatabaseServer extends AutoCloseable {
     void awaitExit(Duration timeout) throws IOException;
 
     /**
-     * Configures the server's source, as a DBA does before the arbiter adopts the server. This applies only to servers whose source can
-     * be set without starting replication.
+     * Configures the server's source, as a DBA does before the arbiter adopts the server. This applies only to servers
+     * whose source can be set without starting replication.
      */
     void provisionReplicaOf(DatabaseServer source) throws IOException;
 
-    /** Makes the server the writable primary manually, without the arbiter: for tests of the testkit and for comparison. */
+    /**
+     * Makes the server the writable primary manually, without the arbiter: for tests of the testkit and for comparison.
+     */
     void enableWritesManually() throws IOException;
 
     /** Starts replication from the given source manually, without the arbiter, and allows reads. */

@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
  * A real Elasticsearch cluster. It is fenced after every full-cluster start: no primary shard is recovered from disk
  * until {@value #START_FENCE} is raised above 0. Until then, reads and writes fail.
  *
- * <p>Clients write through the alias {@value #WRITE_ALIAS}. The stream consumer writes to the newest index behind it. While the alias has no
- * write index, client writes are rejected but the consumer can still write.
+ * <p>Clients write through the alias {@value #WRITE_ALIAS}. The stream consumer writes to the newest index behind it.
+ * While the alias has no write index, client writes are rejected but the consumer can still write.
  */
 public final class ElasticsearchCluster implements DatabaseServer {
 

@@ -43,7 +43,10 @@ public final class ElasticsearchNode implements AutoCloseable {
             rootLogger.appenderRef.console.ref = console
             """;
 
-    /** The node's JVM options. With /tmp as its temporary directory, Elasticsearch refuses to start from anywhere below /tmp. */
+    /**
+     * The node's JVM options. With /tmp as its temporary directory, Elasticsearch refuses to start from anywhere
+     * below /tmp.
+     */
     private static final String JVM_OPTIONS = """
             -XX:+UseSerialGC
             -XX:TieredStopAtLevel=1

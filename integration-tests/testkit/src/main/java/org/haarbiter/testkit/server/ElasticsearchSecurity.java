@@ -15,8 +15,8 @@ import javax.crypto.spec.PBEKeySpec;
 import org.haarbiter.testkit.Shell;
 
 /**
- * Security for an {@link ElasticsearchNode}, over plain HTTP. The agents have the account and the role that the documentation prescribes.
- * Requests without credentials act as a superuser, so the tests' own clients need none.
+ * Security for an {@link ElasticsearchNode}, over plain HTTP. The agents have the account and the role that the
+ * documentation prescribes. Requests without credentials act as a superuser, so the tests' own clients need none.
  */
 public final class ElasticsearchSecurity {
     /** The lines of {@code elasticsearch.yml} that turn it on. */
@@ -66,7 +66,10 @@ public final class ElasticsearchSecurity {
         }
     }
 
-    /** Returns a program that can create the security index. Elastic's test build cannot, so it is copied to {@code copy} and gets a plugin. */
+    /**
+     * Returns a program that can create the security index. Elastic's test build cannot, so it is copied to
+     * {@code copy} and gets a plugin.
+     */
     static synchronized Path program(Path program, Path copy) throws IOException {
         Path home = program.toAbsolutePath().resolveSibling("..").normalize();
         if (Files.isDirectory(home.resolve("modules/analysis-common"))) {

@@ -25,7 +25,8 @@ public final class HaproxyServer implements AutoCloseable {
      * Creates a HAProxy that isn't started yet. Throws if there is no HAProxy on this machine.
      *
      * @param directory the directory for all files; it is created
-     * @param configuration the configuration, with one {@code stats socket} line, whose path is replaced by {@link #socket}
+     * @param configuration the configuration, with one {@code stats socket} line, whose path is replaced by
+     *     {@link #socket}
      */
     public HaproxyServer(Path directory, String configuration, Host host) throws IOException {
         this.directory = Files.createDirectories(directory).toAbsolutePath();

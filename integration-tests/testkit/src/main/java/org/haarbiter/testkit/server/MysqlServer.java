@@ -31,8 +31,8 @@ public final class MysqlServer extends ChildSqlServer {
             + "GRANT ALL ON app.* TO 'app'@'%';\n";
 
     /**
-     * The performance_schema size variables that are set to 0. Only the replication, lock and socket tables are needed, and
-     * this cuts memory use from 180 MB to 2 MB.
+     * The performance_schema size variables that are set to 0. Only the replication, lock and socket tables are needed,
+     * and this cuts memory use from 180 MB to 2 MB.
      */
     private static final List<String> ZEROED_SIZES = List.of(
             "accounts_size",

@@ -96,7 +96,10 @@ public final class SentinelProcess implements AutoCloseable {
                 directory.resolve("output.log"));
     }
 
-    /** Configures running Redis servers as in a typical Sentinel deployment: each restarts in its current role, not fenced. */
+    /**
+     * Configures running Redis servers as in a typical Sentinel deployment: each restarts in its current role, not
+     * fenced.
+     */
     public static void configureServers(List<? extends DatabaseServer> servers) {
         for (DatabaseServer server : servers) {
             // Sentinel rewrites the configuration file only at its first failover.

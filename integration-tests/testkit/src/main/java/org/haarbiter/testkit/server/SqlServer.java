@@ -5,7 +5,10 @@ import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.SQLException;
 
-/** A real MySQL or MariaDB server. Unless it has {@link BaseSettings#STOCK}, it starts read-only, with replication stopped and semi-sync disabled. */
+/**
+ * A real MySQL or MariaDB server. Unless it has {@link BaseSettings#STOCK}, it starts read-only, with replication
+ * stopped and semi-sync disabled.
+ */
 public interface SqlServer extends DatabaseServer {
 
     /** The replication server ID. */

@@ -32,8 +32,9 @@ import org.haarbiter.testkit.server.SqlServer;
 import org.haarbiter.testkit.server.TestAccount;
 
 /**
- * An ordinary application: HikariCP with its defaults, and transactions that transfer money between two accounts. It repeats a transfer
- * only if it has been told that the attempt did not commit. One more thread reads. Times are {@link System#nanoTime} values. Thread-safe.
+ * An ordinary application: HikariCP with its defaults, and transactions that transfer money between two accounts. It
+ * repeats a transfer only if it has been told that the attempt did not commit. One more thread reads. Times are
+ * {@link System#nanoTime} values. Thread-safe.
  */
 public final class BankApplication implements AutoCloseable {
     /** The parameter with which {@code ha-client} resolves lost commits. */
@@ -47,7 +48,10 @@ public final class BankApplication implements AutoCloseable {
     /** Unique across the applications of this process, and later than those of an earlier process. */
     private static final AtomicLong IDS = new AtomicLong(System.currentTimeMillis() * 1_000);
 
-    /** The history has every error, so the pool and the client need not print theirs. The references keep the levels in effect. */
+    /**
+     * The history has every error, so the pool and the client need not print theirs. The references keep the levels in
+     * effect.
+     */
     private static final List<Logger> QUIET =
             List.of(Logger.getLogger("com.zaxxer.hikari"), Logger.getLogger("org.haarbiter.client"));
 

@@ -42,7 +42,10 @@ public interface DataClient {
         return new RedisDataClient(replicas, waitMillis, ClientBehavior.PROBE);
     }
 
-    /** A client that writes documents to one of the given Elasticsearch clusters. It appends each document to the stream first. */
+    /**
+     * A client that writes documents to one of the given Elasticsearch clusters. It appends each document to the stream
+     * first.
+     */
     static DataClient elasticsearch(MessageStream stream, List<ElasticsearchCluster> clusters) {
         return new ElasticsearchDataClient(stream, List.copyOf(clusters));
     }

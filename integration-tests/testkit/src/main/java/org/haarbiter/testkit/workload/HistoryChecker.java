@@ -62,7 +62,10 @@ public final class HistoryChecker {
     public record SplitBrainWrite(
             Acknowledgement write, @Nullable Acknowledgement newPrimaryAck) {
 
-        /** The time from the later primary's first acknowledgement to this write's acknowledgement; 0 if there is no later primary. */
+        /**
+         * The time from the later primary's first acknowledgement to this write's acknowledgement; 0 if there is no
+         * later primary.
+         */
         public double millis() {
             Acknowledgement first = newPrimaryAck;
             return first == null ? 0 : (write.ackedNanos() - first.ackedNanos()) / NANOS_PER_MILLI;
@@ -164,7 +167,10 @@ public final class HistoryChecker {
                 staleReads(acks, writers, reads, id -> lossless || storedIds.contains(id)));
     }
 
-    /** The longest time for which a server went on acknowledging writes after a lost write, until another server acknowledged one. */
+    /**
+     * The longest time for which a server went on acknowledging writes after a lost write, until another server
+     * acknowledged one.
+     */
     private static double lossWindowMillis(List<Acknowledgement> acks, Set<Long> lost) {
         List<Acknowledgement> sorted = new WriteHistory(acks).acks();
         double max = 0;

@@ -21,8 +21,8 @@ import org.haarbiter.testkit.server.SqlServer;
 import org.haarbiter.testkit.server.TestAccount;
 
 /**
- * Loads a server with {@code sysbench}, a batch job or {@code redis-benchmark}, as the application's account. Each method
- * blocks, and throws an {@link IOException} with the first error that the client gets. Thread-safe.
+ * Loads a server with {@code sysbench}, a batch job or {@code redis-benchmark}, as the application's account. Each
+ * method blocks, and throws an {@link IOException} with the first error that the client gets. Thread-safe.
  *
  * @param host the host on which the clients run
  */

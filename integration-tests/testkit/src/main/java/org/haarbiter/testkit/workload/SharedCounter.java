@@ -21,11 +21,14 @@ import redis.clients.jedis.Response;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * A counter in a SQL or Redis group for which all clients contend. Each increment also appends its write's ID to a ledger, so the stored
- * data shows the order of the writes, and any write that was applied twice. Thread-safe.
+ * A counter in a SQL or Redis group for which all clients contend. Each increment also appends its write's ID to a
+ * ledger, so the stored data shows the order of the writes, and any write that was applied twice. Thread-safe.
  */
 public final class SharedCounter {
-    /** A client that is cut off in a transaction must not keep the row locked, or let the other clients' sessions pile up. */
+    /**
+     * A client that is cut off in a transaction must not keep the row locked, or let the other clients' sessions pile
+     * up.
+     */
     static final String URL_OPTIONS = "&sessionVariables=wait_timeout=5,innodb_lock_wait_timeout=2";
 
     /**

@@ -46,10 +46,14 @@ public interface MigrationDatabase {
         /** Once this returns, no request can be decided without the change log, until the migration completes again. */
         void fenceDirectWrites(long epoch) throws ShardException;
 
-        /** The member IDs above {@code after} and up to {@code last}; at most the lowest {@code limit} of each shard. */
+        /**
+         * The member IDs above {@code after} and up to {@code last}; at most the lowest {@code limit} of each shard.
+         */
         List<Long> memberIds(long after, long last, int limit) throws ShardException;
 
-        /** Adds the stored results in this range of member IDs, and the creations of these members, to the change log. */
+        /**
+         * Adds the stored results in this range of member IDs, and the creations of these members, to the change log.
+         */
         void logAgain(long epoch, long after, long last, List<Long> members) throws ShardException;
     }
 }

@@ -15,8 +15,8 @@ import org.haarbiter.member.core.ShardException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Explores every interleaving of ordinary, deterministic code. The code calls {@link #step} for each atomic operation on
- * the shared world. To find a task's next step, the search runs it again with the results of its earlier steps. The
+ * Explores every interleaving of ordinary, deterministic code. The code calls {@link #step} for each atomic operation
+ * on the shared world. To find a task's next step, the search runs it again with the results of its earlier steps. The
  * invariant is checked after every step, which covers processes that are killed or frozen at any point.
  */
 final class InterleavingSearch {

@@ -23,9 +23,10 @@ import org.haarbiter.member.migration.core.InterleavingSearch.Task;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Both databases in memory, with members 1 and 2 and one account, each in a shard of its own. One step is one transaction.
- * The shipped {@link MigrationProtocol}, {@link MigrationState}, {@link AccountClaim}, {@link LegacyMember} and
- * {@link Bindings} run on top; {@code MemberMigrationStepsIT} checks the SQL that this class stands in for.
+ * Both databases in memory, with members 1 and 2 and one account, each in a shard of its own. One step is one
+ * transaction. The shipped {@link MigrationProtocol}, {@link MigrationState}, {@link AccountClaim},
+ * {@link LegacyMember} and {@link Bindings} run on top; {@code MemberMigrationStepsIT} checks the SQL that this class
+ * stands in for.
  */
 final class MigrationModel {
     /** The shipped protocol, or one that lacks a safeguard. */
@@ -69,7 +70,9 @@ final class MigrationModel {
     /** The prefix of a member as the last committed request left it, in either database. */
     private static final String DECIDED = "decided";
 
-    /** The epoch of a request that knows of no migration in progress. It is neither logged nor checked against epochs. */
+    /**
+     * The epoch of a request that knows of no migration in progress. It is neither logged nor checked against epochs.
+     */
     private static final long DIRECT = -1;
 
     final InterleavingSearch search = new InterleavingSearch(MigrationModel::findViolation);
@@ -82,7 +85,10 @@ final class MigrationModel {
         this.variant = variant;
     }
 
-    /** The world at the start of a phase that {@code next} reaches; at 100 % for shifted reads. Member 1 may have the account. */
+    /**
+     * The world at the start of a phase that {@code next} reaches; at 100 % for shifted reads. Member 1 may have the
+     * account.
+     */
     static Map<String, Object> world(MigrationPhase phase, boolean bound) {
         MigrationState state = MigrationState.INITIAL;
         while (state.phase() != phase || (phase == MigrationPhase.SHIFT_READS && state.readPercent() < 100)) {

@@ -15,7 +15,9 @@ public interface CheckRunner {
         void run(MysqlConnection session, Deadline deadline, ProblemCollector found) throws MysqlException;
     }
 
-    /** As {@link #runAdvisory}, for a check that can find a promotion blocker. Its failure is a promotion blocker too. */
+    /**
+     * As {@link #runAdvisory}, for a check that can find a promotion blocker. Its failure is a promotion blocker too.
+     */
     boolean runBlocking(String subject, Check check) throws MysqlException;
 
     /**

@@ -18,8 +18,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the periodic checks of the server's settings, accounts and tables, and publishes their latest results. One thread runs the
- * checks and closes this object; any thread may read or reset the results.
+ * Runs the periodic checks of the server's settings, accounts and tables, and publishes their latest results. One
+ * thread runs the checks and closes this object; any thread may read or reset the results.
  */
 public final class ConfigChecker implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ConfigChecker.class);
@@ -100,7 +100,10 @@ public final class ConfigChecker implements AutoCloseable {
         slowResults = new ProblemCollector();
     }
 
-    /** True if a slow check has timed out without an earlier result, so that {@link #runSlowChecks} should be repeated soon. */
+    /**
+     * True if a slow check has timed out without an earlier result, so that {@link #runSlowChecks} should be repeated
+     * soon.
+     */
     public boolean isIncomplete() {
         return slowChecks.isIncomplete();
     }
@@ -176,7 +179,10 @@ public final class ConfigChecker implements AutoCloseable {
                                 + "@'localhost' PASSWORD EXPIRE NEVER ACCOUNT UNLOCK");
     }
 
-    /** The problem of a failed status query. Only a missing privilege has a known remedy; other errors name their own cause. */
+    /**
+     * The problem of a failed status query. Only a missing privilege has a known remedy; other errors name their own
+     * cause.
+     */
     public Problem queryFailed(String subject, MysqlException e) {
         String message = "The agent cannot read the server's " + subject + " (" + e.getMessage() + ").";
         return PRIVILEGE_ERRORS.contains(e.code())

@@ -11,14 +11,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds out whether a server has application databases. It reads the data directory, because the server hides the databases for which the
- * agent's account has no privilege. One thread calls {@link #update}; any thread may read the result.
+ * Finds out whether a server has application databases. It reads the data directory, because the server hides the
+ * databases for which the agent's account has no privilege. One thread calls {@link #update}; any thread may read the
+ * result.
  */
 public final class DatabaseScanner {
     private static final Logger LOG = LoggerFactory.getLogger(DatabaseScanner.class);
     private static final long RESCAN_NANOS = 2_000_000_000L;
 
-    /** A server encodes '.', '#' and '+' in the names of databases, so these directories are its own, the agent's or the file system's. */
+    /**
+     * A server encodes '.', '#' and '+' in the names of databases, so these directories are its own, the agent's or the
+     * file system's.
+     */
     private static final Pattern NOT_A_DATABASE =
             Pattern.compile("mysql|sys|performance_schema|lost\\+found|\\..*|#.*");
 
@@ -43,15 +47,18 @@ public final class DatabaseScanner {
         return instance.equals(locatedInstance);
     }
 
-    /** Records the server's {@code datadir}. If the configured directory is another one, such as a leftover, the server never counts as empty. */
+    /**
+     * Records the server's {@code datadir}. If the configured directory is another one, such as a leftover, the server
+     * never counts as empty.
+     */
     public void locate(String instance, Path datadir) {
         locatedInstance = instance;
         serverDirectory = datadir;
     }
 
     /**
-     * Reads the directory if the result may have changed. A managed server with data is read only once for each process, so that its probes
-     * do not depend on its disk.
+     * Reads the directory if the result may have changed. A managed server with data is read only once for each
+     * process, so that its probes do not depend on its disk.
      *
      * @param standalone true if the server is neither managed nor a replica, so that an operator may still empty it
      */

@@ -43,8 +43,8 @@ public final class EventScheduler {
     private EventScheduler() {}
 
     /**
-     * Enables the events that ran on the previous primary, if events are managed. An event that cannot be enabled is skipped,
-     * and {@link #checkEvents} reports it.
+     * Enables the events that ran on the previous primary, if events are managed. An event that cannot be enabled is
+     * skipped, and {@link #checkEvents} reports it.
      */
     public static void enable(CommandRunner commands, RunningEvents running, Deadline deadline) throws EngineException {
         if (!running.isManaged()) {
@@ -68,7 +68,8 @@ public final class EventScheduler {
     }
 
     /**
-     * Disables the events that were dormant on the previous primary, and that MariaDB's scheduler would start on this one. Not replicated.
+     * Disables the events that were dormant on the previous primary, and that MariaDB's scheduler would start on this
+     * one. Not replicated.
      *
      * @return false if the server has rejected that, so that the scheduler must stay off; a problem is then added
      */
@@ -168,8 +169,8 @@ public final class EventScheduler {
     }
 
     /**
-     * The statement that sets an event's status. It specifies the definer; otherwise the agent would become the definer, and
-     * the event would run with the agent's privileges.
+     * The statement that sets an event's status. It specifies the definer; otherwise the agent would become the
+     * definer, and the event would run with the agent's privileges.
      */
     private static String alterSql(QueryResult events, int row, String status) {
         String definer = events.text(row, 2);

@@ -29,7 +29,9 @@ final class MemoryTableFiles {
 
     private MemoryTableFiles() {}
 
-    /** The MEMORY table that a .frm file (MariaDB) or .sdi file (MySQL) defines; null for any other or unreadable file. */
+    /**
+     * The MEMORY table that a .frm file (MariaDB) or .sdi file (MySQL) defines; null for any other or unreadable file.
+     */
     static @Nullable String tableName(Path file) {
         String name = String.valueOf(file.getFileName());
         // Skips the temporary tables of ALTER TABLE, and avoids opening the file of each InnoDB table.

@@ -307,7 +307,10 @@ public final class MysqlEligibilityChecks {
         }
     }
 
-    /** Reports a node of Galera or Group Replication, on MySQL and MariaDB. Such a cluster decides itself which nodes are writable. */
+    /**
+     * Reports a node of Galera or Group Replication, on MySQL and MariaDB. Such a cluster decides itself which nodes
+     * are writable.
+     */
     static void checkClusterMode(QueryResult variables, ProblemCollector found) {
         String provider = variables.variable("wsrep_provider");
         if (variables.variable("wsrep_on").equals("ON") && !provider.isEmpty() && !provider.equalsIgnoreCase("none")) {

@@ -35,7 +35,10 @@ final class PeriodicCheckRunner implements CheckRunner, AutoCloseable {
         @Nullable
         ProblemCollector results;
 
-        /** The session that still waits for this check's query. The check is not sent again meanwhile, so sessions cannot pile up. */
+        /**
+         * The session that still waits for this check's query. The check is not sent again meanwhile, so sessions
+         * cannot pile up.
+         */
         @Nullable
         ReconnectingMysqlConnection pendingConnection;
 

@@ -19,21 +19,24 @@ import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.time.Deadline;
 
 /**
- * Reports the programs that can write on a MariaDB server despite {@code read_only}, such as {@code pt-heartbeat} as root. The server does
- * not show whether a session writes. {@link #check} is confined to one thread.
+ * Reports the programs that can write on a MariaDB server despite {@code read_only}, such as {@code pt-heartbeat} as
+ * root. The server does not show whether a session writes. {@link #check} is confined to one thread.
  */
 public final class PrivilegedSessions {
     /** Shorter sessions are commands, not programs. */
     private static final long MIN_AGE_NANOS = 4_000_000_000L;
 
-    /** An account counts as in use for this long after a statement. Two intervals that differ by less count as regular. */
+    /**
+     * An account counts as in use for this long after a statement. Two intervals that differ by less count as regular.
+     */
     private static final long MIN_IDLE_NANOS = 10_000_000_000L;
 
     private static final int TABLE_ACCESS_DENIED = 1142;
 
     /**
-     * The users with READ_ONLY ADMIN, each with an empty role for a direct grant, which is sorted first. USER_PRIVILEGES omits roles, so their
-     * privilege is read from its bit. The outer SELECT shows the change log and a reader of the server's log that this changes nothing.
+     * The users with READ_ONLY ADMIN, each with an empty role for a direct grant, which is sorted first.
+     * USER_PRIVILEGES omits roles, so their privilege is read from its bit. The outer SELECT shows the change log and a
+     * reader of the server's log that this changes nothing.
      */
     private static final String ACCOUNTS_SQL =
             "SELECT * FROM (WITH RECURSIVE holder (User, Host, Role) AS (SELECT User, Host, User FROM mysql.global_priv"
@@ -44,7 +47,8 @@ public final class PrivilegedSessions {
                     + " WHERE PRIVILEGE_TYPE='READ_ONLY ADMIN') account ORDER BY Role, User";
 
     /**
-     * The use of an account that has had a session at each check since {@code sinceNanos}. It outlasts a program's reconnects.
+     * The use of an account that has had a session at each check since {@code sinceNanos}. It outlasts a program's
+     * reconnects.
      *
      * @param intervalNanos the time between the last two uses
      * @param regular true if the interval before that was as long, which tells a slow program from an operator's shell
@@ -91,7 +95,10 @@ public final class PrivilegedSessions {
                 + users.stream().map(SqlLiterals::quote).collect(Collectors.joining(",")) + ")";
     }
 
-    /** Reports the accounts that are in continuous use, and those that are privileged by a role. {@link AccountChecks} reports direct grants. */
+    /**
+     * Reports the accounts that are in continuous use, and those that are privileged by a role. {@link AccountChecks}
+     * reports direct grants.
+     */
     public void check(MysqlConnection connection, Deadline deadline, ProblemCollector found) throws MysqlException {
         readUsers(connection, deadline, found);
         QueryResult rows = connection

@@ -21,8 +21,8 @@ import org.haarbiter.common.model.report.ConfigSnapshot;
 import org.haarbiter.common.time.Deadline;
 
 /**
- * Runs the agent's checks once, over a session from another host. {@link ConfigChecker} and the engines run the same checks periodically.
- * Confined to one thread.
+ * Runs the agent's checks once, over a session from another host. {@link ConfigChecker} and the engines run the same
+ * checks periodically. Confined to one thread.
  */
 public final class RemoteSqlChecks implements CheckRunner {
     private static final Pattern GLOBAL_GRANT = Pattern.compile("GRANT ([\\w ,]+) ON \\*\\.\\* TO ");
@@ -96,8 +96,8 @@ public final class RemoteSqlChecks implements CheckRunner {
     }
 
     /**
-     * Lists a check as skipped unless the account has one of these global privileges. Without them, information_schema returns fewer rows
-     * instead of an error, and the check would pass.
+     * Lists a check as skipped unless the account has one of these global privileges. Without them, information_schema
+     * returns fewer rows instead of an error, and the check would pass.
      */
     public void require(String subject, String... privileges) {
         if (!hasAny(privileges)) {

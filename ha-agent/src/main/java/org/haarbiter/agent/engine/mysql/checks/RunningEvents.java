@@ -27,9 +27,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Remembers which scheduled events run on the group's primary, so that a promotion starts no event that was dormant. A replica
- * must ask its source, because it gives every replicated event the same status. The result is kept in the state directory. Changes
- * nothing on any server. One thread calls {@link #refresh}; any thread may read.
+ * Remembers which scheduled events run on the group's primary, so that a promotion starts no event that was dormant. A
+ * replica must ask its source, because it gives every replicated event the same status. The result is kept in the state
+ * directory. Changes nothing on any server. One thread calls {@link #refresh}; any thread may read.
  */
 public final class RunningEvents {
     private static final Logger LOG = LoggerFactory.getLogger(RunningEvents.class);
@@ -47,7 +47,9 @@ public final class RunningEvents {
     private Map<String, Boolean> stored = Map.of();
     private @Nullable HostPort askedSource;
 
-    /** False once this server's own scheduler has been seen running, since when its events' states are the operator's. */
+    /**
+     * False once this server's own scheduler has been seen running, since when its events' states are the operator's.
+     */
     private boolean inherited = true;
 
     /** Loads what an earlier agent process has seen. */
@@ -101,7 +103,10 @@ public final class RunningEvents {
                 + URLEncoder.encode(events.text(row, 1), StandardCharsets.UTF_8);
     }
 
-    /** Reads the events of this server if it is the primary, and otherwise of its source, which may take 2 s beyond the deadline. */
+    /**
+     * Reads the events of this server if it is the primary, and otherwise of its source, which may take 2 s beyond the
+     * deadline.
+     */
     void refresh(MysqlConnection session, Deadline deadline) throws MysqlException {
         Observation observation = local.monitor().last();
         if (!isManaged() || observation == null || observation.state() != ServerState.RUNNING) {

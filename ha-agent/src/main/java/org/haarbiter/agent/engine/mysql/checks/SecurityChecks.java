@@ -77,8 +77,8 @@ final class SecurityChecks {
     }
 
     /**
-     * Checks the expiry of MariaDB's certificate by its file. MariaDB reports the expiry only to TLS clients, and the agent uses no TLS
-     * on the server's own host.
+     * Checks the expiry of MariaDB's certificate by its file. MariaDB reports the expiry only to TLS clients, and the
+     * agent uses no TLS on the server's own host.
      */
     private static @Nullable Problem checkMariadbCertificate(MysqlConnection session, Deadline deadline)
             throws MysqlException {

@@ -10,7 +10,8 @@ import org.haarbiter.common.model.ServerVersion;
 /**
  * The state of MySQL's semi-sync plugins, without which their variables do not exist. Each member needs both, because
  * it may become a primary or a replica. Before MySQL 9 each plugin also exists in a legacy generation, whose names have
- * "master" and "slave". The generations interoperate on MySQL 8, but a server cannot load both generations of one plugin.
+ * "master" and "slave". The generations interoperate on MySQL 8, but a server cannot load both generations of one
+ * plugin.
  *
  * @param sourceLoaded true if commits can wait for acks
  * @param replicaLoaded true if the server can send acks
@@ -58,7 +59,8 @@ public record SemiSyncPlugins(
     }
 
     /**
-     * Replaces the current names of semi-sync variables, status counters and libraries with those of the loaded plugins.
+     * Replaces the current names of semi-sync variables, status counters and libraries with those of the loaded
+     * plugins.
      *
      * @param text a name, or SQL that contains no user-supplied value
      */

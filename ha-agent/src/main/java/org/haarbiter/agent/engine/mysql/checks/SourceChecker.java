@@ -20,7 +20,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Tests whether the local server could replicate from another member, and compares the configuration of the two. Thread-safe. */
+/**
+ * Tests whether the local server could replicate from another member, and compares the configuration of the two.
+ * Thread-safe.
+ */
 public final class SourceChecker {
     private static final Logger LOG = LoggerFactory.getLogger(SourceChecker.class);
 

@@ -18,8 +18,9 @@ import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One run of the checks that are the same for MySQL and MariaDB. The agent and {@code hactl inspect} both run this list, so a check that
- * is added here either runs from another host too, or is listed as skipped there. Confined to one thread.
+ * One run of the checks that are the same for MySQL and MariaDB. The agent and {@code hactl inspect} both run this
+ * list, so a check that is added here either runs from another host too, or is listed as skipped there. Confined to one
+ * thread.
  */
 final class SqlChecks {
     /** The subject of the check whose problems an adoption resolves. */
@@ -119,7 +120,9 @@ final class SqlChecks {
         tables = checked;
     }
 
-    /** The part of the configuration that the account check reads; null if the accounts could not be read completely. */
+    /**
+     * The part of the configuration that the account check reads; null if the accounts could not be read completely.
+     */
     @Nullable
     ConfigSnapshot accountsConfig() {
         return accountsConfig;

@@ -5,7 +5,10 @@ import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Path;
 
-/** Recognizes encrypted binary log files. The server's setting does not tell, because it may have changed since a file was written. */
+/**
+ * Recognizes encrypted binary log files. The server's setting does not tell, because it may have changed since a file
+ * was written.
+ */
 public final class BinlogEncryption {
     private static final int MYSQL_ENCRYPTED_MAGIC = 0xfd62696e;
     private static final int MAGIC_BYTES = 4;

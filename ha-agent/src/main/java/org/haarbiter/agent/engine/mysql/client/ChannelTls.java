@@ -2,7 +2,10 @@ package org.haarbiter.agent.engine.mysql.client;
 
 import org.jspecify.annotations.Nullable;
 
-/** The TLS settings of the default channel that are in effect: the agent's own, unless an adoption or a release has overridden them. Thread-safe. */
+/**
+ * The TLS settings of the default channel that are in effect: the agent's own, unless an adoption or a release has
+ * overridden them. Thread-safe.
+ */
 public final class ChannelTls {
 
     private final ReplicationTls configured;
@@ -19,8 +22,9 @@ public final class ChannelTls {
     }
 
     /**
-     * Replaces the automatic mode. Any other mode is the operator's choice, and is applied to the channel instead: it is the way out
-     * when the verification keeps a replica from connecting, because neither an adoption nor a release can run then.
+     * Replaces the automatic mode. Any other mode is the operator's choice, and is applied to the channel instead: it
+     * is the way out when the verification keeps a replica from connecting, because neither an adoption nor a release
+     * can run then.
      *
      * @param tls settings without a CA to remove the verification from the channel; null to leave the channel as it is
      */
@@ -42,7 +46,10 @@ public final class ChannelTls {
                 : ", " + prefix + "_SSL_VERIFY_SERVER_CERT=0, " + prefix + "_SSL_CA='', " + prefix + "_SSL_CRL=''";
     }
 
-    /** False if a channel with these options must be changed even if its source stays the same. The CA file is empty for none. */
+    /**
+     * False if a channel with these options must be changed even if its source stays the same. The CA file is empty for
+     * none.
+     */
     public boolean isAppliedTo(boolean verifies, String caFile) {
         ReplicationTls tls = override;
         return tls == null || (tls.caFile() == null ? caFile.isEmpty() : verifies && caFile.equals(tls.caFile()));

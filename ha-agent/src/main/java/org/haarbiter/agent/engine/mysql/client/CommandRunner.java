@@ -84,7 +84,10 @@ public final class CommandRunner implements AutoCloseable {
         return query.parse(tryRunSlow(query.sql(), deadline));
     }
 
-    /** Converts a failed statement into the failure of a command. After a lost connection it checks whether the server has exited. */
+    /**
+     * Converts a failed statement into the failure of a command. After a lost connection it checks whether the server
+     * has exited.
+     */
     public EngineException failure(String operation, MysqlException e) {
         if (e.kind() == MysqlException.Kind.CONNECTION_LOST) {
             local.exitHandler().recheck();

@@ -18,7 +18,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the steps of a fence on two reserved connections, so that the second step does not wait behind a blocked first one. Thread-safe.
+ * Runs the steps of a fence on two reserved connections, so that the second step does not wait behind a blocked first
+ * one. Thread-safe.
  */
 public final class FenceRunner implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(FenceRunner.class);
@@ -166,8 +167,9 @@ public final class FenceRunner implements AutoCloseable {
 
     /**
      * Kills a server that may be writable, as the last step of a fence. A server that was last seen fenced, such as one
-     * that is starting, is not killed for being slow; the fence is retried instead. So it is for a server that no client can
-     * reach, as in a shutdown, unless its commits were stalled: those may block the shutdown, and only a crash recovery removes them.
+     * that is starting, is not killed for being slow; the fence is retried instead. So it is for a server that no
+     * client can reach, as in a shutdown, unless its commits were stalled: those may block the shutdown, and only a
+     * crash recovery removes them.
      */
     public void killUnlessFenced(ServerProcess target, String reason) throws EngineException {
         local.monitor().writability().throwIfFenced(reason);
@@ -178,7 +180,10 @@ public final class FenceRunner implements AutoCloseable {
         local.kill(target, "it could not be fenced before another member may become writable: " + reason);
     }
 
-    /** No proof, because the file may have been deleted. But it is fast, so that the kill of a hung server is not delayed. */
+    /**
+     * No proof, because the file may have been deleted. But it is fast, so that the kill of a hung server is not
+     * delayed.
+     */
     private boolean isSocketClosed() {
         try {
             local.connectSocket().close();

@@ -3,12 +3,14 @@ package org.haarbiter.agent.engine.mysql.client;
 import java.util.List;
 
 /**
- * The statements that give MariaDB an equivalent of MySQL's {@code offline_mode}. Commits that wait for an ack block {@code read_only}.
- * Ending their wait would commit them, and a replaced primary would then have errant transactions. So a fence leaves them waiting, and puts
- * a failing statement in front of {@code init_connect}. That rejects every account without CONNECTION ADMIN, including the replicas'.
+ * The statements that give MariaDB an equivalent of MySQL's {@code offline_mode}. Commits that wait for an ack block
+ * {@code read_only}. Ending their wait would commit them, and a replaced primary would then have errant transactions.
+ * So a fence leaves them waiting, and puts a failing statement in front of {@code init_connect}. That rejects every
+ * account without CONNECTION ADMIN, including the replicas'.
  *
- * <p>Invariant: an offline server completes no commit for a client. One commit waits for an ack, all later ones queue behind it, no replica
- * can connect to acknowledge it, and no client to cancel it. The mode is stored in the server, so it outlasts the agent, but not a restart.
+ * <p>Invariant: an offline server completes no commit for a client. One commit waits for an ack, all later ones queue
+ * behind it, no replica can connect to acknowledge it, and no client to cancel it. The mode is stored in the server, so
+ * it outlasts the agent, but not a restart.
  */
 public final class MariadbOfflineMode {
     private static final String MESSAGE = "fenced by ha-agent";
@@ -44,16 +46,20 @@ public final class MariadbOfflineMode {
     /** Disconnects all clients on TCP, for an agent that cannot reset their connections. Their commits keep waiting. */
     public static final String DISCONNECT_REMOTE_CLIENTS = killSoftly("HOST LIKE '%:%' AND COMMAND<>'Binlog Dump'");
 
-    /** Makes the queued commits whose clients have cancelled them wait for an ack again. They would skip it for their whole group. */
+    /**
+     * Makes the queued commits whose clients have cancelled them wait for an ack again. They would skip it for their
+     * whole group.
+     */
     public static final String REVOKE_CANCELLATIONS = killSoftly(COMMITS + " AND COMMAND='Killed'");
 
     private MariadbOfflineMode() {}
 
     /**
-     * Disconnects the clients on the Unix socket that may be committing, and spares a backup. The state does not identify a queued commit:
-     * that of XA COMMIT is "starting", and that of DROP TABLE is empty.
+     * Disconnects the clients on the Unix socket that may be committing, and spares a backup. The state does not
+     * identify a queued commit: that of XA COMMIT is "starting", and that of DROP TABLE is empty.
      *
-     * @param keepWaiting true if only an ack may complete the commits. Otherwise the kills do, so the caller must have reset the TCP connections
+     * @param keepWaiting true if only an ack may complete the commits. Otherwise the kills do, so the caller must have
+     *     reset the TCP connections
      */
     public static String disconnectLocalSql(MysqlSettings settings, boolean keepWaiting) {
         return kill(
@@ -79,10 +85,12 @@ public final class MariadbOfflineMode {
     }
 
     /**
-     * Disconnects the clients. If a commit waits for an ack, it first enters offline mode, and disconnects the replicas too. It is one
-     * statement, so that an agent crash cannot leave an offline server with its sessions. The last result is {@link #IS_ON}.
+     * Disconnects the clients. If a commit waits for an ack, it first enters offline mode, and disconnects the replicas
+     * too. It is one statement, so that an agent crash cannot leave an offline server with its sessions. The last
+     * result is {@link #IS_ON}.
      *
-     * <p>KILL SOFT closes a connection without ending its session's wait. No later kill can end that wait either; only an ack does.
+     * <p>KILL SOFT closes a connection without ending its session's wait. No later kill can end that wait either; only
+     * an ack does.
      *
      * @param connectionsReset true if the TCP connections have been reset, so that their commits need no kill
      */

@@ -18,7 +18,8 @@ public record ReplicationTls(
     public enum Mode {
         /**
          * The server's default. MySQL 9 requires encryption but verifies nothing, and reads the system's entire CA
-         * bundle on each connect (measured: 15 ms of CPU time). MariaDB 10.11 does not encrypt; 11.8 requires encryption.
+         * bundle on each connect (measured: 15 ms of CPU time). MariaDB 10.11 does not encrypt; 11.8 requires
+         * encryption.
          */
         SERVER_DEFAULT,
         /** No encryption. */
@@ -28,7 +29,10 @@ public record ReplicationTls(
          * {@code address}. Without this, any server at that address obtains the replication password.
          */
         VERIFIED,
-        /** As {@link #SERVER_DEFAULT}, until {@code hactl adopt} has set up certificates and verification: see {@link ChannelTls}. */
+        /**
+         * As {@link #SERVER_DEFAULT}, until {@code hactl adopt} has set up certificates and verification: see
+         * {@link ChannelTls}.
+         */
         AUTOMATIC
     }
 

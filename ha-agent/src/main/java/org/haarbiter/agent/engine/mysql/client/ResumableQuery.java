@@ -1,12 +1,12 @@
 package org.haarbiter.agent.engine.mysql.client;
 
 /**
- * Statements that one operation waits for in several intervals, escalating in between. Running the same instance again after a timeout
- * resumes the wait for the outstanding response. Sending the statements again would discard that response, so statements that take
- * longer than one interval would never be seen to succeed or fail.
+ * Statements that one operation waits for in several intervals, escalating in between. Running the same instance again
+ * after a timeout resumes the wait for the outstanding response. Sending the statements again would discard that
+ * response, so statements that take longer than one interval would never be seen to succeed or fail.
  *
- * <p>Instances are compared by identity. Create one for each operation: the response to an earlier operation's statements is stale,
- * even if their text is the same.
+ * <p>Instances are compared by identity. Create one for each operation: the response to an earlier operation's
+ * statements is stale, even if their text is the same.
  */
 public final class ResumableQuery {
     private final String sql;

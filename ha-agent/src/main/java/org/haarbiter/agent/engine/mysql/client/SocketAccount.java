@@ -48,7 +48,10 @@ public final class SocketAccount {
         return user(dialect, agentUser, System.getProperty("user.name"));
     }
 
-    /** Runs the statements without the binary log, also on a read-only server. Without any, only completes an earlier change. */
+    /**
+     * Runs the statements without the binary log, also on a read-only server. Without any, only completes an earlier
+     * change.
+     */
     public void run(List<String> statements, Deadline deadline) throws MysqlException {
         run(statements, () -> {}, deadline);
     }

@@ -21,8 +21,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Connector/J's protocol layer, configured to reveal no more of the replication account than a replica would.
  *
- * <p>A server that fails verification gets an anonymous login. Aborting the handshake, as the driver's own verification does, would count
- * towards {@code max_connect_errors}: after 100 checks the server would block this host, including its replica.
+ * <p>A server that fails verification gets an anonymous login. Aborting the handshake, as the driver's own verification
+ * does, would count towards {@code max_connect_errors}: after 100 checks the server would block this host, including
+ * its replica.
  */
 final class SourceLoginProtocol extends NativeProtocol implements TransactionEventHandler {
     /** Plugins that replicas do not use. A malicious server must not be able to start them. */

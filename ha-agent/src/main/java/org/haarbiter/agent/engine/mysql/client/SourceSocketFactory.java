@@ -16,10 +16,16 @@ import org.haarbiter.common.time.Deadline;
 /** Gives Connector/J a connected socket, and upgrades it to TLS as a {@link SourceTlsVerifier} specifies. */
 @SuppressWarnings({"unchecked", "TypeParameterUnusedInFormals"}) // the signatures are the driver's
 record SourceSocketFactory(Socket socket, HostPort server, SourceTlsVerifier verifier) implements SocketFactory {
-    /** The most bytes that one connection may receive. The peer may be malicious, and an agent that runs out of memory exits. */
+    /**
+     * The most bytes that one connection may receive. The peer may be malicious, and an agent that runs out of memory
+     * exits.
+     */
     static final int MAX_RECEIVED_BYTES = 256 << 10;
 
-    /** Opens a socket whose reads, including those of the TLS handshake, share one deadline and {@link #MAX_RECEIVED_BYTES}. */
+    /**
+     * Opens a socket whose reads, including those of the TLS handshake, share one deadline and
+     * {@link #MAX_RECEIVED_BYTES}.
+     */
     static BoundedSocket open(HostPort server, Deadline deadline) throws IOException {
         BoundedSocket socket = new BoundedSocket(deadline);
         try {

@@ -10,7 +10,9 @@ import org.haarbiter.common.settings.Credentials;
  * meanwhile.
  */
 public final class SqlAccounts {
-    /** Lists the scheduled events for a replica's agent. The privilege that shows them would also allow dropping them. */
+    /**
+     * Lists the scheduled events for a replica's agent. The privilege that shows them would also allow dropping them.
+     */
     public static final String EVENTS_PROCEDURE = "mysql.ha_list_events";
 
     /** The query of {@link #EVENTS_PROCEDURE}. */
@@ -22,8 +24,8 @@ public final class SqlAccounts {
     private SqlAccounts() {}
 
     /**
-     * Creates the accounts for an operator who maintains them. An existing account keeps its password. A rebuild copies the
-     * donor's accounts, so both passwords must be the same in the whole group.
+     * Creates the accounts for an operator who maintains them. An existing account keeps its password. A rebuild copies
+     * the donor's accounts, so both passwords must be the same in the whole group.
      */
     public static List<String> create(
             SqlDialect dialect, String serverVersion, Credentials agent, Credentials replication) {
@@ -109,7 +111,10 @@ public final class SqlAccounts {
         return "ALTER USER " + replicationAccount(user) + " ACCOUNT LOCK";
     }
 
-    /** Forbids a MySQL replication account to clone or lock the server, also in its open sessions. The session's binary log must be off. */
+    /**
+     * Forbids a MySQL replication account to clone or lock the server, also in its open sessions. The session's binary
+     * log must be off.
+     */
     public static String revokeClone(String user) {
         return "REVOKE BACKUP_ADMIN ON *.* FROM " + replicationAccount(user);
     }

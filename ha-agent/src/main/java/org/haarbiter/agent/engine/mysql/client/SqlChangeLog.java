@@ -8,8 +8,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Logs the statements of one {@link MysqlConnection} that change the server, without passwords. Every statement that is not known to be
- * read-only counts as a change. One thread at a time.
+ * Logs the statements of one {@link MysqlConnection} that change the server, without passwords. Every statement that is
+ * not known to be read-only counts as a change. One thread at a time.
  */
 final class SqlChangeLog {
     private static final Logger LOG = LoggerFactory.getLogger(SqlChangeLog.class);

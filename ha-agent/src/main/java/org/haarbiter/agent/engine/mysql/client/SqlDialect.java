@@ -155,8 +155,8 @@ public enum SqlDialect {
     }
 
     /**
-     * The query for the number of statements that wait for the global read lock (WAITING) and the session that holds it (HOLDER).
-     * MariaDB does not show the holder, and yields 0.
+     * The query for the number of statements that wait for the global read lock (WAITING) and the session that holds it
+     * (HOLDER). MariaDB does not show the holder, and yields 0.
      */
     public String globalLockSql() {
         return switch (this) {

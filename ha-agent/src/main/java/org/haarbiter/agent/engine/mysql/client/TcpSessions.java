@@ -15,11 +15,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Opens a {@link MysqlConnection} over TCP, as a replica would. Connector/J performs TLS and the login, through its protocol layer,
- * because JDBC does not offer the anonymous login of {@link SourceLoginProtocol}.
+ * Opens a {@link MysqlConnection} over TCP, as a replica would. Connector/J performs TLS and the login, through its
+ * protocol layer, because JDBC does not offer the anonymous login of {@link SourceLoginProtocol}.
  *
- * <p>The first connection loads the driver: about 540 classes, 8 MB of resident memory and 210 ms of CPU time (Connector/J 26.10, the
- * agent's JVM flags, no CDS archive of the application). A later connectivity check takes 4 ms.
+ * <p>The first connection loads the driver: about 540 classes, 8 MB of resident memory and 210 ms of CPU time
+ * (Connector/J 26.10, the agent's JVM flags, no CDS archive of the application). A later connectivity check takes 4 ms.
  */
 public final class TcpSessions {
     private static final Logger LOG = LoggerFactory.getLogger(TcpSessions.class);

@@ -82,7 +82,10 @@ public final class CancelledCommitTracker {
         return record;
     }
 
-    /** Writes a record that so far exists only in memory, if the disk now allows it. Otherwise the agent's restart would lose it. */
+    /**
+     * Writes a record that so far exists only in memory, if the disk now allows it. Otherwise the agent's restart would
+     * lose it.
+     */
     public void retryWrite() {
         if (!unwritten) {
             return;
@@ -109,12 +112,18 @@ public final class CancelledCommitTracker {
         fenced = false;
     }
 
-    /** Ignores the counter until the next promotion. Call it after an {@link #update}, and before the agent completes any commit. */
+    /**
+     * Ignores the counter until the next promotion. Call it after an {@link #update}, and before the agent completes
+     * any commit.
+     */
     public synchronized void onFenced() {
         fenced = true;
     }
 
-    /** Records that writes are about to be enabled. A server without the cancelled commits was promoted with their loss accepted. */
+    /**
+     * Records that writes are about to be enabled. A server without the cancelled commits was promoted with their loss
+     * accepted.
+     */
     public synchronized void onPromoted(Predicate<String> hasApplied) {
         fenced = false;
         if (!position.isEmpty() && !hasApplied.test(position)) {

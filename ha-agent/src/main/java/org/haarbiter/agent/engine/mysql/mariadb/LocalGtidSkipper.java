@@ -40,7 +40,10 @@ final class LocalGtidSkipper {
     private static final long POLL_NANOS = 10_000_000;
     private static final long MAX_EXPORT_BYTES = 1 << 18;
 
-    /** Matches statements that change no data, and the lines that mariadb-binlog writes around each statement. Every line must match. */
+    /**
+     * Matches statements that change no data, and the lines that mariadb-binlog writes around each statement. Every
+     * line must match.
+     */
     private static final Pattern HARMLESS = Pattern.compile(
             "(?i)\\s*|#(?!##|\\d+ .*(_rows|Table_map)).*|/\\*.*|SET .*|DELIMITER .*|use `.*|ROLLBACK ?/\\*.*"
                     + "|(FLUSH|ANALYZE|OPTIMIZE|REPAIR|CHECK)\\s.*"

@@ -182,7 +182,8 @@ final class MariadbApplier {
      *
      * @param positions as recently read
      * @param untilTableRebuild true to return early if the applier is rebuilding a table, which may take hours
-     * @param waitDeadline when to stop waiting. A query that has begun by then has until {@code deadline}, because a timeout would end the session
+     * @param waitDeadline when to stop waiting. A query that has begun by then has until {@code deadline}, because a
+     *     timeout would end the session
      * @return the current positions
      */
     private Positions awaitApplied(
@@ -266,8 +267,8 @@ final class MariadbApplier {
     }
 
     /**
-     * Stops both replication threads, so that the next start discards the relay log. The applier first finishes its statement, so readers
-     * that block it are disconnected, and a table rebuild is killed.
+     * Stops both replication threads, so that the next start discards the relay log. The applier first finishes its
+     * statement, so readers that block it are disconnected, and a table rebuild is killed.
      *
      * @return the final positions
      */
@@ -308,8 +309,8 @@ final class MariadbApplier {
     }
 
     /**
-     * Makes a stopped server continue after what it wrote with an earlier {@code server_id}. {@code MASTER_DEMOTE_TO_SLAVE} skips only what
-     * has the current one.
+     * Makes a stopped server continue after what it wrote with an earlier {@code server_id}.
+     * {@code MASTER_DEMOTE_TO_SLAVE} skips only what has the current one.
      *
      * @param positions as recently read
      * @return true if there were such writes

@@ -10,9 +10,9 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 
 /**
- * Finds the statements on a fenced MariaDB server that crash recovery might not undo. The binary log does not show them all: behind two
- * groups of waiting commits, a statement does its work and then blocks before it is logged. After a kill, a TRUNCATE or a MyISAM write
- * would remain without a GTID, and the member would rejoin with different data.
+ * Finds the statements on a fenced MariaDB server that crash recovery might not undo. The binary log does not show them
+ * all: behind two groups of waiting commits, a statement does its work and then blocks before it is logged. After a
+ * kill, a TRUNCATE or a MyISAM write would remain without a GTID, and the member would rejoin with different data.
  */
 final class MariadbPendingStatements {
     /** The first lines of a prepared transaction in InnoDB's status, up to its session. */

@@ -22,7 +22,9 @@ final class MariadbQueries {
     static final String READ_ONLY = "SET GLOBAL read_only=1";
     static final String ALLOW_WRITES = "SET GLOBAL read_only=0";
 
-    /** After a failed rotation, {@code log_bin} still shows 1. SHOW MASTER STATUS would block behind waiting commits. */
+    /**
+     * After a failed rotation, {@code log_bin} still shows 1. SHOW MASTER STATUS would block behind waiting commits.
+     */
     static final String VERIFY_LOG = "SELECT BINLOG_GTID_POS('-', 4)";
 
     static final Query<String> SERVER_ID = Query.value("SELECT @@global.server_id");

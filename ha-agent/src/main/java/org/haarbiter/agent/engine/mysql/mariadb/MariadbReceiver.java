@@ -119,8 +119,9 @@ final class MariadbReceiver {
     }
 
     /**
-     * Resets the receiver's connection, so that it reconnects and reads the semi-sync setting again. With the applier stopped, a restart of the
-     * receiver would discard the relay log, and acknowledged transactions would be missing until they are fetched again.
+     * Resets the receiver's connection, so that it reconnects and reads the semi-sync setting again. With the applier
+     * stopped, a restart of the receiver would discard the relay log, and acknowledged transactions would be missing
+     * until they are fetched again.
      *
      * @return false if the receiver may not have the requested setting
      */

@@ -55,13 +55,18 @@ final class MariadbScheduler {
         enabled = value.equals("ON");
     }
 
-    /** Records that a fence or a drain is about to turn the scheduler off. Must be followed by {@link #endSuspension}. */
+    /**
+     * Records that a fence or a drain is about to turn the scheduler off. Must be followed by {@link #endSuspension}.
+     */
     synchronized void beginSuspension() {
         activeSuspensions++;
         suspended |= enabled;
     }
 
-    /** Records that the fence or drain has succeeded or failed. The next check turns the scheduler on if the server is writable. */
+    /**
+     * Records that the fence or drain has succeeded or failed. The next check turns the scheduler on if the server is
+     * writable.
+     */
     synchronized void endSuspension() {
         activeSuspensions--;
         endedSuspensions++;
@@ -71,7 +76,10 @@ final class MariadbScheduler {
         return endedSuspensions;
     }
 
-    /** True if a fence or a drain has run since {@link #endedSuspensions} had this value, so that a result from that time may be stale. */
+    /**
+     * True if a fence or a drain has run since {@link #endedSuspensions} had this value, so that a result from that
+     * time may be stale.
+     */
     private synchronized boolean isOvertaken(long ended) {
         return activeSuspensions > 0 || endedSuspensions != ended;
     }

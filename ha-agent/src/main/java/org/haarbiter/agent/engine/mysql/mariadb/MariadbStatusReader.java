@@ -54,9 +54,10 @@ final class MariadbStatusReader implements StatusReader {
     private volatile boolean semiSyncSuspended;
 
     /**
-     * True if the status of this semi-sync primary may have been flushed. MariaDB 11.5's {@code FLUSH GLOBAL STATUS} zeroes the count of
-     * waiting sessions even while one waits ({@code reset_stats} in {@code sql/semisync_master.cc}). Until a restart, the count then hides
-     * every stalled commit. The process list shows them, but is too expensive for the probes of every server.
+     * True if the status of this semi-sync primary may have been flushed. MariaDB 11.5's {@code FLUSH GLOBAL STATUS}
+     * zeroes the count of waiting sessions even while one waits ({@code reset_stats} in
+     * {@code sql/semisync_master.cc}). Until a restart, the count then hides every stalled commit. The process list
+     * shows them, but is too expensive for the probes of every server.
      */
     private volatile boolean waitCounterSuspect = true;
 

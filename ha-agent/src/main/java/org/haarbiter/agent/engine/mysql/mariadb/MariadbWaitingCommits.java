@@ -216,8 +216,9 @@ final class MariadbWaitingCommits {
     // Lost acks.
 
     /**
-     * Cancels the wait of the first commit group. That frees the binary log for the next commit, whose ack covers the rest. The query ID
-     * cannot match a later statement of the same session. A session that the agent has disconnected ignores that, so it gets an ack.
+     * Cancels the wait of the first commit group. That frees the binary log for the next commit, whose ack covers the
+     * rest. The query ID cannot match a later statement of the same session. A session that the agent has disconnected
+     * ignores that, so it gets an ack.
      */
     void release(String replicated, Duration timeout) throws EngineException {
         Deadline deadline = Deadline.after(timeout);
@@ -252,7 +253,10 @@ final class MariadbWaitingCommits {
         }
     }
 
-    /** An applier stops after a kill of its query. The process list does not show its channel, so this waits for one of these to stop. */
+    /**
+     * An applier stops after a kill of its query. The process list does not show its channel, so this waits for one of
+     * these to stop.
+     */
     private void restartKilledApplier(Set<String> wereRunning, Deadline deadline) throws EngineException {
         String operation = "restarting the applier whose commit was released";
         while (!deadline.hasPassed()) {
@@ -291,8 +295,9 @@ final class MariadbWaitingCommits {
     }
 
     /**
-     * Kills a server whose stalled commits would wait forever. After {@code KILL SOFT} only an ack ends their wait. A shutdown accepts none,
-     * and waits for every session without a limit ({@code close_connections} in {@code sql/mysqld.cc}). No client was told of these commits.
+     * Kills a server whose stalled commits would wait forever. After {@code KILL SOFT} only an ack ends their wait. A
+     * shutdown accepts none, and waits for every session without a limit ({@code close_connections} in
+     * {@code sql/mysqld.cc}). No client was told of these commits.
      */
     private void killIfNoAckCanCome(Observation observation) {
         AgentReplica agentReplica = stallResolver.agentReplica();
@@ -344,8 +349,9 @@ final class MariadbWaitingCommits {
     }
 
     /**
-     * Makes an offline server that is no longer the primary read-only. If commits still wait, it is killed, so that its crash recovery rolls
-     * them back. If that would not work they are committed, and become errant transactions unless the new primary has them.
+     * Makes an offline server that is no longer the primary read-only. If commits still wait, it is killed, so that its
+     * crash recovery rolls them back. If that would not work they are committed, and become errant transactions unless
+     * the new primary has them.
      *
      * @throws EngineException also if it has killed the server
      */
@@ -422,12 +428,14 @@ final class MariadbWaitingCommits {
     }
 
     /**
-     * Prepares the promotion of a server that may be offline. Its commits keep waiting for the replicas, so that a later failover can still
-     * remove them, except in these cases:
+     * Prepares the promotion of a server that may be offline. Its commits keep waiting for the replicas, so that a
+     * later failover can still remove them, except in these cases:
      *
      * <ul>
-     *   <li>It was selected with a position that includes them. Every later primary must have that, so no crash recovery may remove them.
-     *   <li>One of their sessions was killed and the agent cannot send an ack, so that {@link #release} could not end its wait.
+     *   <li>It was selected with a position that includes them. Every later primary must have that, so no crash
+     *       recovery may remove them.
+     *   <li>One of their sessions was killed and the agent cannot send an ack, so that {@link #release} could not end
+     *       its wait.
      *   <li>The server ID must be restored, which kills every session.
      * </ul>
      *

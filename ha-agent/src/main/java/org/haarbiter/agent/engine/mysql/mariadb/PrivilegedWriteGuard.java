@@ -21,19 +21,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a program such as {@code pt-heartbeat} as root from writing on a MariaDB primary after a switchover. MariaDB has no
- * {@code super_read_only}, and the program reconnects after a kill. But a session takes its transaction access mode from a global default
- * when it connects, and that mode binds root too. So the drain makes the default read-only, and kills the privileged sessions.
+ * Keeps a program such as {@code pt-heartbeat} as root from writing on a MariaDB primary after a switchover. MariaDB
+ * has no {@code super_read_only}, and the program reconnects after a kill. But a session takes its transaction access
+ * mode from a global default when it connects, and that mode binds root too. So the drain makes the default read-only,
+ * and kills the privileged sessions.
  *
- * <p>An applier takes that mode as well. The default is therefore restored before it starts, once the programs have had time to reconnect.
- * Their sessions stay read-only, so a promotion closes them. A file lets the next agent finish both. Command thread only.
+ * <p>An applier takes that mode as well. The default is therefore restored before it starts, once the programs have had
+ * time to reconnect. Their sessions stay read-only, so a promotion closes them. A file lets the next agent finish both.
+ * Command thread only.
  */
 public final class PrivilegedWriteGuard {
     private static final Logger LOG = LoggerFactory.getLogger(PrivilegedWriteGuard.class);
     private static final String OPERATION = "making the sessions of privileged accounts read-only";
     private static final String UNDO_OPERATION = "letting new sessions write again";
 
-    /** A session counts if it was used within this time, and then gets as long to reconnect. The server's applier waits for that. */
+    /**
+     * A session counts if it was used within this time, and then gets as long to reconnect. The server's applier waits
+     * for that.
+     */
     private static final int ACTIVE_SECONDS = 2;
 
     private static final long POLL_NANOS = 10_000_000;
@@ -80,7 +85,10 @@ public final class PrivilegedWriteGuard {
         return commands.run(OPERATION, Query.column("SELECT ID FROM" + privileged.from() + condition), deadline);
     }
 
-    /** Ends the privileged sessions of a drained server, and makes their successors read-only. The server's position is final only after this. */
+    /**
+     * Ends the privileged sessions of a drained server, and makes their successors read-only. The server's position is
+     * final only after this.
+     */
     public void block(String instance, Deadline deadline) throws EngineException {
         try {
             file.write(Map.of("instance", instance, "end-id", Block.OPEN));
@@ -130,7 +138,8 @@ public final class PrivilegedWriteGuard {
     }
 
     /**
-     * Restores the default, and closes the sessions that may be read-only. None of them can have a commit that waits for an ack.
+     * Restores the default, and closes the sessions that may be read-only. None of them can have a commit that waits
+     * for an ack.
      *
      * @return true if the default was read-only
      */

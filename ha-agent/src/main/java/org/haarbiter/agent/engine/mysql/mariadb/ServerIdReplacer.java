@@ -17,14 +17,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gives a MariaDB server a new {@code server_id} once it may have lost transactions that it wrote, in a crash recovery or a rebuild. A
- * consumer of the binary log may be at such a GTID. If that ID wrote again, the source would accept the consumer's position, and skip
- * everything up to the ID's next transaction. With a new ID the consumer gets error 1236.
+ * Gives a MariaDB server a new {@code server_id} once it may have lost transactions that it wrote, in a crash recovery
+ * or a rebuild. A consumer of the binary log may be at such a GTID. If that ID wrote again, the source would accept the
+ * consumer's position, and skip everything up to the ID's next transaction. With a new ID the consumer gets error 1236.
  *
  * <p>MariaDB cannot persist a variable, so the ID is kept in the state directory, and set again in each server process.
  *
- * <p>Invariant: a primary writes only with the ID that the leader logged at its selection, because a later proof ignores the
- * transactions of any other. So {@link #writerId} reports the new ID from the first probe on, and {@link #prepareWrites} sets the logged one.
+ * <p>Invariant: a primary writes only with the ID that the leader logged at its selection, because a later proof
+ * ignores the transactions of any other. So {@link #writerId} reports the new ID from the first probe on, and
+ * {@link #prepareWrites} sets the logged one.
  *
  * <p>The methods with a {@link CommandRunner} must not run concurrently. The others are thread-safe.
  */
@@ -32,7 +33,9 @@ public final class ServerIdReplacer {
     private static final Logger LOG = LoggerFactory.getLogger(ServerIdReplacer.class);
     private static final String OPERATION = "replacing the server_id";
 
-    /** New IDs are between this and its double: above those that operators choose, and within a signed 32-bit integer. */
+    /**
+     * New IDs are between this and its double: above those that operators choose, and within a signed 32-bit integer.
+     */
     private static final int MIN_ID = 1_000_000_000;
 
     /**
@@ -66,7 +69,10 @@ public final class ServerIdReplacer {
     /** The server's global {@code server_id} at the last probe. */
     private volatile String probedId = "";
 
-    /** The process whose ID is being changed, until its older sessions are closed; empty for none. Stored, so that a new agent finishes that. */
+    /**
+     * The process whose ID is being changed, until its older sessions are closed; empty for none. Stored, so that a new
+     * agent finishes that.
+     */
     private volatile String changingInstance = "";
 
     /** The process whose ID this agent has changed since its last promotion; empty for none. */
@@ -114,7 +120,9 @@ public final class ServerIdReplacer {
                 writer.id());
     }
 
-    /** Writes the state if it has changed. May wait for the disk. A failure is logged, and the next call tries again. */
+    /**
+     * Writes the state if it has changed. May wait for the disk. A failure is logged, and the next call tries again.
+     */
     public void store() {
         synchronized (fileLock) {
             Map<String, String> current = values();
@@ -141,8 +149,8 @@ public final class ServerIdReplacer {
     }
 
     /**
-     * Records that no crash recovery will remove this process's transactions: it replicates from a primary that has them all, or the agent
-     * has drained it and shut it down.
+     * Records that no crash recovery will remove this process's transactions: it replicates from a primary that has
+     * them all, or the agent has drained it and shut it down.
      */
     public synchronized void onWritesKept(String instance) {
         if (writer.instance().equals(instance)) {
@@ -157,8 +165,8 @@ public final class ServerIdReplacer {
     }
 
     /**
-     * The ID with which this process writes, or will write. An ID that an operator has configured since the last replacement is kept,
-     * unless it has written too.
+     * The ID with which this process writes, or will write. An ID that an operator has configured since the last
+     * replacement is kept, unless it has written too.
      *
      * @param currentId the server's global {@code server_id}
      */
@@ -193,9 +201,11 @@ public final class ServerIdReplacer {
     }
 
     /**
-     * Gives the server its {@link #writerId}, and closes the sessions that began earlier, because each keeps the ID that it started with.
+     * Gives the server its {@link #writerId}, and closes the sessions that began earlier, because each keeps the ID
+     * that it started with.
      *
-     * @return true if it has changed the server. A running receiver thread must then reconnect, or its source lists an unknown replica
+     * @return true if it has changed the server. A running receiver thread must then reconnect, or its source lists an
+     *     unknown replica
      */
     public boolean apply(CommandRunner commands, String instance, Deadline deadline) throws EngineException {
         return !keepsConfiguredId(instance) && apply(commands, instance, "", deadline);

@@ -11,12 +11,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Ends a table rebuild by MariaDB's applier, such as a long {@code ALTER TABLE}. A replica can change its source only with its applier
- * stopped, {@code STOP SLAVE} waits for the current statement, and the new primary's commits may wait for this replica.
+ * Ends a table rebuild by MariaDB's applier, such as a long {@code ALTER TABLE}. A replica can change its source only
+ * with its applier stopped, {@code STOP SLAVE} waits for the current statement, and the new primary's commits may wait
+ * for this replica.
  *
- * <p>Only a statement that is building a new copy of a table or an index is killed. The server discards that copy, whatever the storage engine,
- * and runs the statement again when the source resends it. Other statements are left alone: a kill would leave a write to a non-transactional
- * table half done, and a table that is being repaired corrupt. For the command thread.
+ * <p>Only a statement that is building a new copy of a table or an index is killed. The server discards that copy,
+ * whatever the storage engine, and runs the statement again when the source resends it. Other statements are left
+ * alone: a kill would leave a write to a non-transactional table half done, and a table that is being repaired corrupt.
+ * For the command thread.
  */
 final class TableRebuildKiller {
     private static final Logger LOG = LoggerFactory.getLogger(TableRebuildKiller.class);
@@ -40,7 +42,10 @@ final class TableRebuildKiller {
         return !queryIds(deadline).isEmpty();
     }
 
-    /** Kills the rebuilds, which stops the applier with an error. Works while the command session is blocked. True if there was one. */
+    /**
+     * Kills the rebuilds, which stops the applier with an error. Works while the command session is blocked. True if
+     * there was one.
+     */
     boolean kill(Deadline deadline) throws EngineException {
         List<String> queryIds = queryIds(deadline);
         for (String queryId : queryIds) {

@@ -17,8 +17,8 @@ final class MysqlFollowPlanner {
     static final int RELAY_LOG_READ_FAILURE = 13121;
 
     /**
-     * ER_RELAY_LOG_INIT and ER_REPLICA_RLI_INIT_REPOSITORY of a statement, and the applier's ER_REPLICA_RELAY_LOG_READ_FAILURE and
-     * ER_SERVER_REPLICA_AM_INIT_REPOSITORY.
+     * ER_RELAY_LOG_INIT and ER_REPLICA_RLI_INIT_REPOSITORY of a statement, and the applier's
+     * ER_REPLICA_RELAY_LOG_READ_FAILURE and ER_SERVER_REPLICA_AM_INIT_REPOSITORY.
      */
     private static final Set<Integer> UNREADABLE_RELAY_LOG = Set.of(1380, 1872, RELAY_LOG_READ_FAILURE, 13124);
 

@@ -67,7 +67,10 @@ final class MysqlReceiver {
         return evictor.tryRunEvictingReaders(query, deadline);
     }
 
-    /** Resets the receiver thread's connection while it is being opened. The thread would ignore a stop for up to {@code replica_net_timeout}. */
+    /**
+     * Resets the receiver thread's connection while it is being opened. The thread would ignore a stop for up to
+     * {@code replica_net_timeout}.
+     */
     private void abortConnectionAttempt() throws EngineException {
         ReplicaStatus status = observer.lastReplication();
         HostPort source =

@@ -32,7 +32,10 @@ final class MysqlRelayLogRepair {
     private final CommandRunner commands;
     private final RelayLogFlusher relayLog;
 
-    /** True once this process's relay log was discarded. If it is unreadable again, the cause is not a crash, and an operator must see it. */
+    /**
+     * True once this process's relay log was discarded. If it is unreadable again, the cause is not a crash, and an
+     * operator must see it.
+     */
     private volatile boolean discarded;
 
     MysqlRelayLogRepair(SqlComponents parts) {
@@ -50,7 +53,10 @@ final class MysqlRelayLogRepair {
         return MysqlFollowPlanner.needsNewRelayLog(error, discarded);
     }
 
-    /** The goal may rest on the last report of a primary that has lost its power too, so the source must show that it is writable now. */
+    /**
+     * The goal may rest on the last report of a primary that has lost its power too, so the source must show that it is
+     * writable now.
+     */
     boolean mayDiscard(FollowRequest request, int error, Deadline deadline) {
         if (MysqlFollowPlanner.afterError(request, error, discarded) != RelayLogVerdict.DISCARD_IF_SOURCE_WRITABLE) {
             return false;

@@ -236,7 +236,10 @@ final class MysqlReplica {
         }
     }
 
-    /** True if the channel has its account and TLS options, and retries its source every second. A manually configured channel usually does not. */
+    /**
+     * True if the channel has its account and TLS options, and retries its source every second. A manually configured
+     * channel usually does not.
+     */
     private boolean hasOptions(String operation, Deadline deadline) throws EngineException {
         MysqlQueries.ConnectionOptions options = commands.run(operation, MysqlQueries.CONNECTION_OPTIONS, deadline)
                 .orElse(null);

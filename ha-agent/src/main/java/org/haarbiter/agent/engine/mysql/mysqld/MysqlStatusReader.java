@@ -46,7 +46,9 @@ final class MysqlStatusReader implements StatusReader {
 
     private static final Pattern OWNER_THREAD = Pattern.compile("#\\d+");
 
-    /** The applier has no error number for a file that it cannot open. The texts are those of {@code Binlog_read_error}. */
+    /**
+     * The applier has no error number for a file that it cannot open. The texts are those of {@code Binlog_read_error}.
+     */
     private static final Pattern DAMAGED_HEADER = Pattern.compile(
             "header from the binary log|bad magic number|Could not open log file|in the middle of event|Event too (small|big)");
 
@@ -82,7 +84,8 @@ final class MysqlStatusReader implements StatusReader {
 
     /**
      * The server's own GTIDs in a value of {@code gtid_owned}, such as {@code UUID:7#12:8#15}. It assigns those when it
-     * writes a commit to the binary log. An applier owns the others from the start of a transaction, and may roll it back.
+     * writes a commit to the binary log. An applier owns the others from the start of a transaction, and may roll it
+     * back.
      */
     private static String ownCommits(String owned, String serverUuid) {
         if (!owned.contains(serverUuid)) {

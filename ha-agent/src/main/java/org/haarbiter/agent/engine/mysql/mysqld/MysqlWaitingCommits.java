@@ -137,7 +137,10 @@ final class MysqlWaitingCommits {
 
     // Lost acks.
 
-    /** Commits an empty transaction, whose acks cover all earlier ones. It waits for them too, so it gets its own session. */
+    /**
+     * Commits an empty transaction, whose acks cover all earlier ones. It waits for them too, so it gets its own
+     * session.
+     */
     void release(Duration timeout) throws EngineException {
         Deadline deadline = Deadline.after(timeout);
         String operation = "committing an empty transaction";
@@ -166,8 +169,8 @@ final class MysqlWaitingCommits {
     }
 
     /**
-     * Kills a deadlocked server. Reporting it as hung would not do: no failover may be possible, and a server that is already fenced is not
-     * killed for that.
+     * Kills a deadlocked server. Reporting it as hung would not do: no failover may be possible, and a server that is
+     * already fenced is not killed for that.
      */
     void killIfDeadlocked(Observation observation) {
         if (observation.responded() && observer.isDeadlocked()) {

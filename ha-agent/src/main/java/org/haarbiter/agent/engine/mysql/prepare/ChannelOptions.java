@@ -10,7 +10,10 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.time.Deadline;
 
-/** Reads the options of the default replication channel, and determines which of them a release restores. Options have MySQL's names. */
+/**
+ * Reads the options of the default replication channel, and determines which of them a release restores. Options have
+ * MySQL's names.
+ */
 final class ChannelOptions {
     static final String USER = "SOURCE_USER";
 

@@ -103,7 +103,8 @@ final class OnlineChanges {
     }
 
     /**
-     * Waits until the source has finished the transactions of its previous gtid_mode, and the replica has applied all it has logged.
+     * Waits until the source has finished the transactions of its previous gtid_mode, and the replica has applied all
+     * it has logged.
      *
      * @return the source's binary log status that the replica has reached
      */
@@ -138,7 +139,9 @@ final class OnlineChanges {
         return position;
     }
 
-    /** The source's GTIDs; null while it commits, because a transaction is in its binary log before it is in that set. */
+    /**
+     * The source's GTIDs; null while it commits, because a transaction is in its binary log before it is in that set.
+     */
     private @Nullable String executedIfIdle(MysqlConnection source) throws MysqlException {
         return source.run("SELECT @@global.gtid_owned", deadline)
                         .get(0)
@@ -161,7 +164,10 @@ final class OnlineChanges {
                         .equals("1");
     }
 
-    /** After a restart, a MySQL channel with GTID_ONLY has no file position until it applies a transaction. Its source may be idle. */
+    /**
+     * After a restart, a MySQL channel with GTID_ONLY has no file position until it applies a transaction. Its source
+     * may be idle.
+     */
     private static boolean hasNoFilePosition(SqlServerState server) {
         return server.isMysql() && server.channel("Relay_Source_Log_File").equals("INVALID");
     }
@@ -220,7 +226,9 @@ final class OnlineChanges {
         }
     }
 
-    /** False if the source rejects the account, which may have been dropped or given a new password since the adoption. */
+    /**
+     * False if the source rejects the account, which may have been dropped or given a new password since the adoption.
+     */
     private boolean canLogIn(HostPort source, Credentials account) throws EngineException {
         try {
             local.openRemoteSession(source, account, deadline).close();

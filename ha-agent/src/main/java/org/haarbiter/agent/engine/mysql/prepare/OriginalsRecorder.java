@@ -49,8 +49,8 @@ public final class OriginalsRecorder {
     }
 
     /**
-     * Call before a command changes the server. Only the first call after an automatic adoption queries the server, for at most 0.5 s.
-     * A failure is logged, because it must not prevent a promotion.
+     * Call before a command changes the server. Only the first call after an automatic adoption queries the server, for
+     * at most 0.5 s. A failure is logged, because it must not prevent a promotion.
      *
      * @return true if {@link #flush} should be called soon
      */
@@ -88,7 +88,9 @@ public final class OriginalsRecorder {
         values.forEach(unwritten::putIfAbsent);
     }
 
-    /** Stores the values of an adopted server. Call it periodically; a failure is logged, and retried by the next call. */
+    /**
+     * Stores the values of an adopted server. Call it periodically; a failure is logged, and retried by the next call.
+     */
     public void flush() {
         capture();
         try {

@@ -2,11 +2,14 @@ package org.haarbiter.agent.engine.mysql.prepare;
 
 import java.util.stream.Stream;
 
-/** The applier threads that an adoption gives a server, so that it keeps up as a replica. They commit in the primary's order. Stateless. */
+/**
+ * The applier threads that an adoption gives a server, so that it keeps up as a replica. They commit in the primary's
+ * order. Stateless.
+ */
 final class ParallelApply {
     /**
-     * An applier thread mostly waits for flushes, which concurrent commits share, so the number does not depend on the CPUs. The
-     * column "replica lag" of {@code scripts/bench.sh overhead} shows the effect.
+     * An applier thread mostly waits for flushes, which concurrent commits share, so the number does not depend on the
+     * CPUs. The column "replica lag" of {@code scripts/bench.sh overhead} shows the effect.
      */
     static final String THREADS = "16";
 
@@ -29,7 +32,10 @@ final class ParallelApply {
                         && usesOnlyDefaultDomain(server);
     }
 
-    /** MariaDB applies GTID domains in any order. If each server has its own, the writes of successive primaries could overtake each other. */
+    /**
+     * MariaDB applies GTID domains in any order. If each server has its own, the writes of successive primaries could
+     * overtake each other.
+     */
     private static boolean usesOnlyDefaultDomain(SqlServerState server) {
         String gtids = server.variable("gtid_binlog_pos") + "," + server.variable("gtid_slave_pos");
         return server.variable("gtid_domain_id").equals("0")

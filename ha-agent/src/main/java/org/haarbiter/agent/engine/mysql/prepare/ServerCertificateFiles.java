@@ -30,9 +30,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The server's copies of the certificate, the CA and the CRL that its agent obtains from the masters. They are in the data directory:
- * it is the one place that the agent can write and that AppArmor and SELinux let the server read. A rebuild keeps them, and they do not
- * depend on the agent's installation. Thread-safe; calls block.
+ * The server's copies of the certificate, the CA and the CRL that its agent obtains from the masters. They are in the
+ * data directory: it is the one place that the agent can write and that AppArmor and SELinux let the server read. A
+ * rebuild keeps them, and they do not depend on the agent's installation. Thread-safe; calls block.
  */
 public final class ServerCertificateFiles {
 
@@ -43,8 +43,8 @@ public final class ServerCertificateFiles {
     public static final String CA = ".ha-arbiter-ca.pem";
 
     /**
-     * The server's {@code ssl_ca}, relative to the data directory: {@link #CA}, without which MySQL 9 does not load the certificate, and
-     * the CAs that it had before, on which client certificates may depend.
+     * The server's {@code ssl_ca}, relative to the data directory: {@link #CA}, without which MySQL 9 does not load the
+     * certificate, and the CAs that it had before, on which client certificates may depend.
      */
     static final String CLIENT_CA = ".ha-arbiter-client-ca.pem";
 
@@ -84,7 +84,10 @@ public final class ServerCertificateFiles {
                 directory.resolve(CRL).toString());
     }
 
-    /** True if an adoption has installed the files, which must be renewed even if the agent's settings have changed since. */
+    /**
+     * True if an adoption has installed the files, which must be renewed even if the agent's settings have changed
+     * since.
+     */
     public synchronized boolean isInstalled() {
         return originalCa != null;
     }
@@ -135,8 +138,8 @@ public final class ServerCertificateFiles {
     }
 
     /**
-     * Applies renewals, and replaces files that a restore has removed or taken from another member. Call it every few seconds, also while
-     * the server is stopped. A failure is logged, and retried by the next call.
+     * Applies renewals, and replaces files that a restore has removed or taken from another member. Call it every few
+     * seconds, also while the server is stopped. A failure is logged, and retried by the next call.
      */
     public synchronized void maintain(boolean serverResponds) {
         // The tools that restore a backup need an empty directory.

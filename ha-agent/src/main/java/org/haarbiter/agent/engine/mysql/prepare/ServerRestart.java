@@ -15,8 +15,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Restarts a read-only server, and carries over what a restart would undo: values from SET GLOBAL, and running replication channels.
- * Both are stored first, so that another agent process can finish the restart. Confined to one thread.
+ * Restarts a read-only server, and carries over what a restart would undo: values from SET GLOBAL, and running
+ * replication channels. Both are stored first, so that another agent process can finish the restart. Confined to one
+ * thread.
  */
 final class ServerRestart {
     private static final Logger LOG = LoggerFactory.getLogger(ServerRestart.class);
@@ -86,7 +87,10 @@ final class ServerRestart {
                         .collect(Collectors.joining("\n")));
     }
 
-    /** Stops the server; false if it did not run. The caller has held {@link LocalServer#shutdownLock} since {@link #prepare}. */
+    /**
+     * Stops the server; false if it did not run. The caller has held {@link LocalServer#shutdownLock} since
+     * {@link #prepare}.
+     */
     boolean stop() throws EngineException {
         if (!local.isRunning()) {
             return false;

@@ -30,9 +30,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The change of {@link ServerChange#VERIFICATION_STAGE}. Verification begins only when this agent has verified every server of the
- * group itself, and is stored, so that an attacker cannot end it by presenting no certificate. The engine changes the channel, because
- * only it knows how to keep the transactions that the replica has acknowledged. Confined to the preparer's thread.
+ * The change of {@link ServerChange#VERIFICATION_STAGE}. Verification begins only when this agent has verified every
+ * server of the group itself, and is stored, so that an attacker cannot end it by presenting no certificate. The engine
+ * changes the channel, because only it knows how to keep the transactions that the replica has acknowledged. Confined
+ * to the preparer's thread.
  */
 final class SourceVerification {
 
@@ -44,7 +45,10 @@ final class SourceVerification {
     private static final Duration LOGIN_TIMEOUT = Duration.ofSeconds(2);
     private static final String SSL_CONNECTION_ERROR = "2026";
 
-    /** Too many connections, host blocked, host not allowed. Any other rejection of a login follows a successful verification. */
+    /**
+     * Too many connections, host blocked, host not allowed. Any other rejection of a login follows a successful
+     * verification.
+     */
     private static final Set<Integer> REJECTED_BEFORE_TLS = Set.of(1040, 1129, 1130);
 
     private final LocalServer local;
@@ -53,7 +57,10 @@ final class SourceVerification {
 
     private List<HostPort> otherServers = List.of();
 
-    /** The error with which the server has rejected a source that the agent accepts; null if none. Their TLS libraries differ. */
+    /**
+     * The error with which the server has rejected a source that the agent accepts; null if none. Their TLS libraries
+     * differ.
+     */
     private @Nullable String rejection;
 
     SourceVerification(LocalServer local, OriginalsRecorder originals, ServerCertificateFiles files, String storedCa) {
@@ -87,8 +94,8 @@ final class SourceVerification {
     /**
      * The pending change, if any. An adoption has none if a server's certificate cannot be verified.
      *
-     * @throws EngineException if the server has rejected its source. This stops the adoption before the primary, which cannot test its
-     *     channel, begins to verify
+     * @throws EngineException if the server has rejected its source. This stops the adoption before the primary, which
+     *     cannot test its channel, begins to verify
      */
     List<ServerChange> changes(Purpose purpose, SqlServerState server, SqlSecurityPlan plan) throws EngineException {
         String setting = server.translate("SOURCE_SSL_VERIFY_SERVER_CERT");
@@ -231,7 +238,10 @@ final class SourceVerification {
                         server.channel("Source_SSL_CA_File"));
     }
 
-    /** Stops requiring the certificates that a release removes. The operator's own stay valid until the channel is restored. */
+    /**
+     * Stops requiring the certificates that a release removes. The operator's own stay valid until the channel is
+     * restored.
+     */
     void end() throws EngineException {
         if (usesArbitersCa()) {
             store(ENDED);

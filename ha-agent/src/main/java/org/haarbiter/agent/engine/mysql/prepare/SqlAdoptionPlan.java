@@ -146,7 +146,10 @@ public final class SqlAdoptionPlan {
         return server.isMysql() && !server.isOn("gtid_mode");
     }
 
-    /** True unless the server was evidently started with the arbiter's settings. The value of read_only does not show that. */
+    /**
+     * True unless the server was evidently started with the arbiter's settings. The value of read_only does not show
+     * that.
+     */
     boolean needsConfigFile() {
         return needsGtids() || !restarts.isEmpty() || !server.startedFenced();
     }
@@ -171,8 +174,8 @@ public final class SqlAdoptionPlan {
     }
 
     /**
-     * The {@code name=value} lines of a configuration file that is read last, for a server that has had the online changes. They
-     * never rename an existing binary log.
+     * The {@code name=value} lines of a configuration file that is read last, for a server that has had the online
+     * changes. They never rename an existing binary log.
      */
     public List<String> configLines() {
         return configLines(server.isOn("log_bin"), false);
@@ -205,7 +208,10 @@ public final class SqlAdoptionPlan {
         return lines;
     }
 
-    /** The lines of an SQL script with the online changes: statements with their semicolons, and comments that mark the stages. */
+    /**
+     * The lines of an SQL script with the online changes: statements with their semicolons, and comments that mark the
+     * stages.
+     */
     public List<String> statements() {
         return script(steps);
     }

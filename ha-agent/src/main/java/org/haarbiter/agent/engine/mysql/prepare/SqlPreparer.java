@@ -29,7 +29,10 @@ import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The {@link ServerPreparer} for MySQL and MariaDB. Each call opens its own session, and plans from the server's current state. */
+/**
+ * The {@link ServerPreparer} for MySQL and MariaDB. Each call opens its own session, and plans from the server's
+ * current state.
+ */
 public final class SqlPreparer implements ServerPreparer {
     private static final Logger LOG = LoggerFactory.getLogger(SqlPreparer.class);
 
@@ -163,7 +166,10 @@ public final class SqlPreparer implements ServerPreparer {
         });
     }
 
-    /** A replica skips the transactions that have its own ID, and a source disconnects one of two replicas with the same. */
+    /**
+     * A replica skips the transactions that have its own ID, and a source disconnects one of two replicas with the
+     * same.
+     */
     private void requireOtherId(String serverId, HostPort other, Deadline deadline) throws EngineException {
         try (MysqlConnection remote =
                 local.openRemoteSession(other, local.settings().replication(), deadline)) {
@@ -326,7 +332,9 @@ public final class SqlPreparer implements ServerPreparer {
         return lines;
     }
 
-    /** The managed configuration without the variables that only a restart restores. The server still starts read-only. */
+    /**
+     * The managed configuration without the variables that only a restart restores. The server still starts read-only.
+     */
     private List<String> transitionalLines(SqlServerState server) throws EngineException {
         List<String> lines = managedLines(server);
         lines.removeAll(SqlSecurityPlan.POSSIBLE_LINES);
@@ -345,7 +353,10 @@ public final class SqlPreparer implements ServerPreparer {
         return originals.read().get(SqlOriginals.CONFIG).equals(String.join("\n", lines));
     }
 
-    /** Installs the lines. MySQL's persisted variables override every file, so those that conflict are set aside meanwhile. */
+    /**
+     * Installs the lines. MySQL's persisted variables override every file, so those that conflict are set aside
+     * meanwhile.
+     */
     private void install(List<String> lines, MysqlConnection session, Deadline deadline)
             throws EngineException, MysqlException {
         Map<String, String> settings = new TreeMap<>();

@@ -9,8 +9,9 @@ import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 
 /**
- * The changes that restore a server's original variables and plugins, as far as they are safe in its current role. A pure function
- * of the server's state and the stored values; immutable. {@link ChannelOptions} covers the replication channel.
+ * The changes that restore a server's original variables and plugins, as far as they are safe in its current role. A
+ * pure function of the server's state and the stored values; immutable. {@link ChannelOptions} covers the replication
+ * channel.
  */
 final class SqlReleasePlan {
     /** Replicas stop sending acks in this stage, after the primary has stopped waiting for them in the first. */
@@ -18,7 +19,10 @@ final class SqlReleasePlan {
 
     static final int LAST_STAGE = SqlStep.LAST_GTID_STAGE + 1;
 
-    /** Replaces OFF as the original gtid_mode of a member that was added later. Its source may have had GTIDs before the adoption. */
+    /**
+     * Replaces OFF as the original gtid_mode of a member that was added later. Its source may have had GTIDs before the
+     * adoption.
+     */
     static final String ANY_SOURCE_GTID_MODE = "OFF_PERMISSIVE";
 
     private final SqlServerState server;

@@ -21,8 +21,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The certificate and the {@code secure_file_priv} that an adoption gives a joined server, unless the operator has chosen them, and the
- * changes that undo this. {@link SourceVerification} makes replicas use the certificate. The constructor reads certificate files; immutable.
+ * The certificate and the {@code secure_file_priv} that an adoption gives a joined server, unless the operator has
+ * chosen them, and the changes that undo this. {@link SourceVerification} makes replicas use the certificate. The
+ * constructor reads certificate files; immutable.
  */
 public final class SqlSecurityPlan {
 
@@ -32,7 +33,10 @@ public final class SqlSecurityPlan {
     static final String CLIENT_CA = "ssl_ca";
     private static final String FILE_PRIV = "secure_file_priv";
 
-    /** No file can be below this path, and unlike a directory it cannot be missing, which would keep MariaDB from starting. */
+    /**
+     * No file can be below this path, and unlike a directory it cannot be missing, which would keep MariaDB from
+     * starting.
+     */
     private static final String NO_FILES = "/dev/null";
 
     /** The server adds this slash, but does not start if the option has it. */
@@ -51,7 +55,10 @@ public final class SqlSecurityPlan {
     private static final Map<String, String> GENERATED_FILES =
             Map.of(CERTIFICATE, "server-cert.pem", "ssl_key", "server-key.pem", CLIENT_CA, "ca.pem");
 
-    /** Every line that {@link #configLines} can return. No value is variable, so the root helper can compare them literally. */
+    /**
+     * Every line that {@link #configLines} can return. No value is variable, so the root helper can compare them
+     * literally.
+     */
     public static final List<String> POSSIBLE_LINES = lines(true, true);
 
     private final SqlServerState server;
@@ -59,7 +66,10 @@ public final class SqlSecurityPlan {
     private final boolean providesCertificate;
     private final boolean restrictsFiles;
 
-    /** True if the channel trusts only the CA that its source has generated, and would therefore reject the source's new certificate. */
+    /**
+     * True if the channel trusts only the CA that its source has generated, and would therefore reject the source's new
+     * certificate.
+     */
     private final boolean pinsGeneratedCa;
 
     SqlSecurityPlan(SqlServerState server, SqlOriginals stored, MysqlSettings settings) {

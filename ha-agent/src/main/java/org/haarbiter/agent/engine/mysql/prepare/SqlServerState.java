@@ -97,7 +97,9 @@ public final class SqlServerState {
         return variable(name).equals("ON");
     }
 
-    /** This server's name of a semi-sync variable, given what follows {@code rpl_semi_sync_} in MySQL's current name. */
+    /**
+     * This server's name of a semi-sync variable, given what follows {@code rpl_semi_sync_} in MySQL's current name.
+     */
     String semiSync(String suffix) {
         return semiSync.translate("rpl_semi_sync_" + suffix);
     }

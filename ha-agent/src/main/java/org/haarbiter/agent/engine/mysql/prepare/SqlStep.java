@@ -48,7 +48,9 @@ record SqlStep(ServerChange change, Precondition precondition, List<String> stat
                 new ServerChange(name, from, to, Method.ONLINE, stage, reason), Precondition.NONE, statements, cleanup);
     }
 
-    /** Installs or uninstalls a MySQL plugin. Both write to a table, which super_read_only forbids; read_only stays on. */
+    /**
+     * Installs or uninstalls a MySQL plugin. Both write to a table, which super_read_only forbids; read_only stays on.
+     */
     static SqlStep plugin(boolean superReadOnly, ServerChange change, String sql) {
         return superReadOnly
                 ? new SqlStep(
@@ -60,8 +62,8 @@ record SqlStep(ServerChange change, Precondition precondition, List<String> stat
     }
 
     /**
-     * Changes gtid_mode one value at a time, in either direction. The primary takes the last value after its replicas: it could
-     * not send them its older transactions afterwards.
+     * Changes gtid_mode one value at a time, in either direction. The primary takes the last value after its replicas:
+     * it could not send them its older transactions afterwards.
      */
     static List<SqlStep> gtidMode(SqlServerState server, String from, String to, String reason) {
         List<String> modes = new ArrayList<>(GTID_MODES);

@@ -11,9 +11,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The GTIDs that a MariaDB server applied while {@code log_slave_updates} was off, as after a release. Its {@code gtid_binlog_state}
- * keeps an older GTID of that source or none, and {@code gtid_slave_pos} forgets the newer one at the next change of primary. The other members
- * would then appear to have errant transactions, or this one to lack committed ones. Stored in the state directory, also across releases. Thread-safe.
+ * The GTIDs that a MariaDB server applied while {@code log_slave_updates} was off, as after a release. Its
+ * {@code gtid_binlog_state} keeps an older GTID of that source or none, and {@code gtid_slave_pos} forgets the newer
+ * one at the next change of primary. The other members would then appear to have errant transactions, or this one to
+ * lack committed ones. Stored in the state directory, also across releases. Thread-safe.
  */
 public final class UnloggedGtids {
     private static final Logger LOG = LoggerFactory.getLogger(UnloggedGtids.class);
@@ -65,8 +66,8 @@ public final class UnloggedGtids {
     }
 
     /**
-     * The server's position, with outdated GTIDs corrected and forgotten ones added. Never advances a domain, so it hides no restore. Does
-     * not block.
+     * The server's position, with outdated GTIDs corrected and forgotten ones added. Never advances a domain, so it
+     * hides no restore. Does not block.
      *
      * @param slavePosition the current {@code gtid_slave_pos}
      * @param binlogState the current {@code gtid_binlog_state}

@@ -5,8 +5,9 @@ import org.haarbiter.common.model.position.Position;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects a binary log reset from the positions of a writable server. Comparing consecutive probes is not enough: between a reset and
- * the next commit, MariaDB's position looks as if a domain had been deleted, which is harmless. Confined to the probe thread.
+ * Detects a binary log reset from the positions of a writable server. Comparing consecutive probes is not enough:
+ * between a reset and the next commit, MariaDB's position looks as if a domain had been deleted, which is harmless.
+ * Confined to the probe thread.
  */
 final class BinlogResetDetector {
     private String instance = "";

@@ -6,8 +6,8 @@ import java.util.Map;
 import org.haarbiter.agent.engine.disk.StateFile;
 
 /**
- * Remembers the server's own clone bandwidth limit while the agent overrides it. After a crash, the next clone would otherwise take
- * the override for the server's own limit. Limits are in MiB/s, 0 for none. Not thread-safe.
+ * Remembers the server's own clone bandwidth limit while the agent overrides it. After a crash, the next clone would
+ * otherwise take the override for the server's own limit. Limits are in MiB/s, 0 for none. Not thread-safe.
  */
 final class CloneBandwidthRecord {
     private final StateFile file;
@@ -16,7 +16,10 @@ final class CloneBandwidthRecord {
         this.file = new StateFile(stateDirectory, "clone-bandwidth");
     }
 
-    /** The server's own limit, given its current one. An override has ended if a restart or an operator has changed the value. */
+    /**
+     * The server's own limit, given its current one. An override has ended if a restart or an operator has changed the
+     * value.
+     */
     long ownLimit(long currentLimit) throws IOException {
         try {
             StateFile.Values values = file.read();

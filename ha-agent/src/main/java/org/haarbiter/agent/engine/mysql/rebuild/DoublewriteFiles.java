@@ -12,9 +12,9 @@ import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 
 /**
- * MySQL's doublewrite files, which a clone does not replace. Crash recovery copies a page from them over any page that is still all zeros
- * on disk. If that copy is from before the clone and has a higher LSN, the page's redo records are skipped, and the data is corrupt (seen on
- * MySQL 9.7.4).
+ * MySQL's doublewrite files, which a clone does not replace. Crash recovery copies a page from them over any page that
+ * is still all zeros on disk. If that copy is from before the clone and has a higher LSN, the page's redo records are
+ * skipped, and the data is corrupt (seen on MySQL 9.7.4).
  */
 final class DoublewriteFiles {
     private static final int CHUNK_BYTES = 1 << 20;
@@ -24,7 +24,8 @@ final class DoublewriteFiles {
     /**
      * The directory of the files.
      *
-     * @param doublewriteDir {@code innodb_doublewrite_dir}; empty if it is not set. MySQL prefixes a plain name with {@code #}
+     * @param doublewriteDir {@code innodb_doublewrite_dir}; empty if it is not set. MySQL prefixes a plain name with
+     *     {@code #}
      * @param homeDir {@code innodb_data_home_dir}; empty if it is not set
      */
     static Path directory(Path dataDirectory, String doublewriteDir, String homeDir) {

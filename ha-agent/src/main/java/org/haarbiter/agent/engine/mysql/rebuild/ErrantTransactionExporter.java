@@ -33,8 +33,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Exports errant transactions from the binary logs to a file. The file is created atomically. Only the server can decrypt its logs, so
- * encrypted ones are read through it, as a replica would.
+ * Exports errant transactions from the binary logs to a file. The file is created atomically. Only the server can
+ * decrypt its logs, so encrypted ones are read through it, as a replica would.
  */
 public final class ErrantTransactionExporter {
     private static final Logger LOG = LoggerFactory.getLogger(ErrantTransactionExporter.class);
@@ -73,10 +73,16 @@ public final class ErrantTransactionExporter {
         /** True if none of these transactions precedes a log that starts with this GTID state. */
         boolean isDisjointFrom(String previousGtids);
 
-        /** Fails if a transaction precedes the oldest log, which starts with this GTID state. This saves reading all logs. */
+        /**
+         * Fails if a transaction precedes the oldest log, which starts with this GTID state. This saves reading all
+         * logs.
+         */
         default void requireNotPurged(String previousGtids) throws EngineException {}
 
-        /** True if a transaction may be in an earlier log than {@link #previousGtids} suggests, and the summary lacks one. */
+        /**
+         * True if a transaction may be in an earlier log than {@link #previousGtids} suggests, and the summary lacks
+         * one.
+         */
         default boolean mayBeInEarlierLog(Summary summary) {
             return false;
         }

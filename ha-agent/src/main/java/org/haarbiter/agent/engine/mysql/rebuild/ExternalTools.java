@@ -29,7 +29,10 @@ import org.jspecify.annotations.Nullable;
  * may be higher than the database's.
  */
 public final class ExternalTools {
-    /** Must be the first argument. Without it, {@code mysqlbinlog} exits on settings such as {@code [client] default-character-set}. */
+    /**
+     * Must be the first argument. Without it, {@code mysqlbinlog} exits on settings such as
+     * {@code [client] default-character-set}.
+     */
     static final String NO_DEFAULTS = "--no-defaults";
 
     private static final List<String> NICE = List.of("nice", "-n", "39");
@@ -77,7 +80,9 @@ public final class ExternalTools {
                         found.problems(), missingToolsProblem(settings, dialect, System.getenv("PATH"))));
     }
 
-    /** The problem if the settings prepare for rebuilds, but a program that these need is not installed; otherwise null. */
+    /**
+     * The problem if the settings prepare for rebuilds, but a program that these need is not installed; otherwise null.
+     */
     static @Nullable Problem missingToolsProblem(RebuildSettings settings, SqlDialect dialect, @Nullable String path) {
         boolean mariadb = dialect == SqlDialect.MARIADB;
         if (mariadb ? settings.backupPort() == 0 : settings.toolsDirectory() == null) {

@@ -47,8 +47,8 @@ public final class MysqlClone {
     private static final long STALL_TIMEOUT_NANOS = 15_000_000_000L;
 
     /**
-     * The time to wait for a killed clone statement. The server notices the kill only between two attempts to reach the donor, 5 s
-     * apart.
+     * The time to wait for a killed clone statement. The server notices the kill only between two attempts to reach the
+     * donor, 5 s apart.
      */
     private static final Duration KILL_TIMEOUT = Duration.ofSeconds(30);
 
@@ -106,8 +106,8 @@ public final class MysqlClone {
     /**
      * The status of the server's last clone. An empty start time means that no clone was ever begun.
      *
-     * @param restarted true if the server process is newer than the one that completed the clone. Only that first start ignores the old
-     *     {@link DoublewriteFiles}, so a later one may have corrupted the data
+     * @param restarted true if the server process is newer than the one that completed the clone. Only that first start
+     *     ignores the old {@link DoublewriteFiles}, so a later one may have corrupted the data
      */
     private record Status(String beginTime, String state, String error, String gtids, boolean restarted) {
         static Status read(QueryResult rows) {

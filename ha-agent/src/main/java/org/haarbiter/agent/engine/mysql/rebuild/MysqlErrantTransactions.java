@@ -46,7 +46,10 @@ public record MysqlErrantTransactions(MysqlGtidSet gtids) implements ErrantTrans
         return gtids.minus(MysqlGtidSet.parse(previousGtids)).equals(gtids);
     }
 
-    /** {@code gtid_purged} is no substitute: a restart adds a GTID of {@link #mayBeInEarlierLog} to it, although its log exists. */
+    /**
+     * {@code gtid_purged} is no substitute: a restart adds a GTID of {@link #mayBeInEarlierLog} to it, although its log
+     * exists.
+     */
     @Override
     public void requireNotPurged(String previousGtids) throws EngineException {
         MysqlGtidSet purged = gtids.intersect(MysqlGtidSet.parse(previousGtids));
@@ -56,7 +59,10 @@ public record MysqlErrantTransactions(MysqlGtidSet gtids) implements ErrantTrans
         }
     }
 
-    /** A rotation does not wait for an {@code XA COMMIT}, whose GTID is then missing from the next log's header (seen on MySQL 9.7.4). */
+    /**
+     * A rotation does not wait for an {@code XA COMMIT}, whose GTID is then missing from the next log's header (seen on
+     * MySQL 9.7.4).
+     */
     @Override
     public boolean mayBeInEarlierLog(ErrantTransactionExporter.Summary summary) {
         return summary.transactions() < gtids.transactions();

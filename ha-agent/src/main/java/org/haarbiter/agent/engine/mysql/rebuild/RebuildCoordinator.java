@@ -31,8 +31,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks whether the local server's data is complete, and admits one rebuild at a time. Data is incomplete during a rebuild, after a
- * failed one, and after a reset of the binary log. Thread-safe.
+ * Tracks whether the local server's data is complete, and admits one rebuild at a time. Data is incomplete during a
+ * rebuild, after a failed one, and after a reset of the binary log. Thread-safe.
  */
 public final class RebuildCoordinator {
     private static final Logger LOG = LoggerFactory.getLogger(RebuildCoordinator.class);
@@ -50,7 +50,10 @@ public final class RebuildCoordinator {
     /** True while this process runs a rebuild. */
     private final AtomicBoolean rebuilding = new AtomicBoolean();
 
-    /** An engine's way to replace the data. It writes the marker before it destroys anything, and removes the marker last. */
+    /**
+     * An engine's way to replace the data. It writes the marker before it destroys anything, and removes the marker
+     * last.
+     */
     @FunctionalInterface
     public interface Procedure {
         void replaceData(Deadline deadline) throws EngineException;
@@ -105,8 +108,8 @@ public final class RebuildCoordinator {
     }
 
     /**
-     * Throws if the server's data is incomplete. For commands that rely on the server's history, or would change the data of a running
-     * rebuild.
+     * Throws if the server's data is incomplete. For commands that rely on the server's history, or would change the
+     * data of a running rebuild.
      */
     public void requireCompleteData(String operation) throws EngineException {
         Problem problem = rebuildProblem();
@@ -184,7 +187,10 @@ public final class RebuildCoordinator {
         return new ErrantTransactionExporter(tools, selection, this::exportLogin);
     }
 
-    /** Prefers the agent's account. From the server's own host, an anonymous account often intercepts the replication account. */
+    /**
+     * Prefers the agent's account. From the server's own host, an anonymous account often intercepts the replication
+     * account.
+     */
     private ErrantTransactionExporter.Login exportLogin() {
         MysqlSettings settings = local.settings();
         if (agentCanReadLogs()) {

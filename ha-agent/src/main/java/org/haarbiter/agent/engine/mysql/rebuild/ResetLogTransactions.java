@@ -8,7 +8,8 @@ import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Every transaction in binary logs that were reset. Their GTIDs were used before, so no comparison with the primary can select them.
+ * Every transaction in binary logs that were reset. Their GTIDs were used before, so no comparison with the primary can
+ * select them.
  *
  * @param format the engine's way to print and recognize transactions; its own selection is not used
  */

@@ -8,13 +8,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Detects that a rebuilt server does not start, so that the rebuild fails and frees its slot. A process that stays alive is never
- * a failure, because the recovery of a large server can take hours. Not thread-safe.
+ * Detects that a rebuilt server does not start, so that the rebuild fails and frees its slot. A process that stays
+ * alive is never a failure, because the recovery of a large server can take hours. Not thread-safe.
  */
 final class StartFailureDetector {
     private static final Logger LOG = LoggerFactory.getLogger(StartFailureDetector.class);
 
-    /** An ordinary restart shows a few exits: the old process, a wrapper's trial run, and the fork of {@code --daemonize}. */
+    /**
+     * An ordinary restart shows a few exits: the old process, a wrapper's trial run, and the fork of
+     * {@code --daemonize}.
+     */
     private static final int MAX_EXITS = 10;
 
     /** Far above the restart delay of the packaged systemd units, which is 5 s at most. */

@@ -7,7 +7,10 @@ import java.util.List;
 import org.haarbiter.agent.process.ServerProcess;
 import org.jspecify.annotations.Nullable;
 
-/** Identifies the page cache of a file system, which ends with the host's boot or with the file system's last mount. Stateless. */
+/**
+ * Identifies the page cache of a file system, which ends with the host's boot or with the file system's last mount.
+ * Stateless.
+ */
 final class PageCacheId {
     /** These file systems create {@code /sys/fs/TYPE/DEVICE} at each mount, and sysfs does not reuse inode numbers. */
     private static final List<String> TYPES_IN_SYSFS = List.of("ext4", "xfs");
@@ -15,8 +18,8 @@ final class PageCacheId {
     private PageCacheId() {}
 
     /**
-     * The ID for the directory's file system; null if its mounts cannot be told apart. The kernel's mount ID would not do: it
-     * is reused, and differs for each agent that systemd starts in a mount namespace.
+     * The ID for the directory's file system; null if its mounts cannot be told apart. The kernel's mount ID would not
+     * do: it is reused, and differs for each agent that systemd starts in a mount namespace.
      */
     static @Nullable String of(Path directory) throws IOException {
         long device = (Long) Files.getAttribute(directory, "unix:dev");

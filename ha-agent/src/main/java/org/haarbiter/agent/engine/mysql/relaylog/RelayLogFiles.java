@@ -27,10 +27,15 @@ import org.haarbiter.common.model.text.ErrorText;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The relay log files of the default channel, for one server process. Confined to one thread, except for {@link #directory}. */
+/**
+ * The relay log files of the default channel, for one server process. Confined to one thread, except for
+ * {@link #directory}.
+ */
 final class RelayLogFiles {
     private static final Logger LOG = LoggerFactory.getLogger(RelayLogFiles.class);
-    /** A file that MySQL has encrypted begins differently. MariaDB's encryption leaves the lengths of events readable. */
+    /**
+     * A file that MySQL has encrypted begins differently. MariaDB's encryption leaves the lengths of events readable.
+     */
     private static final byte[] MAGIC = {(byte) 0xfe, 'b', 'i', 'n'};
 
     private static final int EVENT_HEADER_BYTES = 19;
@@ -106,8 +111,9 @@ final class RelayLogFiles {
     }
 
     /**
-     * Removes an incomplete event from the end of the previous process's last file. The server would stop at that event, and
-     * MariaDB would not even list the earlier ones. Each start of the server opens a new file, which is left alone.
+     * Removes an incomplete event from the end of the previous process's last file. The server would stop at that
+     * event, and MariaDB would not even list the earlier ones. Each start of the server opens a new file, which is left
+     * alone.
      *
      * @return true if there was such an event
      */

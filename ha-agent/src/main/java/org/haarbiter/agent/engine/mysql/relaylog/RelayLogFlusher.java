@@ -26,9 +26,10 @@ import org.slf4j.LoggerFactory;
 /**
  * Flushes an adopted server's relay log in the background, and tracks whether it may have lost unflushed transactions.
  *
- * <p><b>The invariant:</b> while the {@linkplain #generation generation} stays the same, the relay log has lost nothing in a
- * restart or a storage failure. An outdated or missing state file only begins a new generation too early, unless it claims
- * that the server flushes every event. So that claim is stored only after a flush, and withdrawn before replication starts.
+ * <p><b>The invariant:</b> while the {@linkplain #generation generation} stays the same, the relay log has lost nothing
+ * in a restart or a storage failure. An outdated or missing state file only begins a new generation too early, unless
+ * it claims that the server flushes every event. So that claim is stored only after a flush, and withdrawn before
+ * replication starts.
  *
  * <p>Thread-safe. Its own thread does all writing, which may block forever.
  */
@@ -46,7 +47,10 @@ public final class RelayLogFlusher implements AutoCloseable {
     private volatile RelayLogGeneration stored = RelayLogGeneration.UNKNOWN;
     private volatile @Nullable Problem problem;
     private volatile boolean receiving;
-    /** Stands for a cache that has no {@link PageCacheId}, for as long as this agent uses its directory without an error. */
+    /**
+     * Stands for a cache that has no {@link PageCacheId}, for as long as this agent uses its directory without an
+     * error.
+     */
     private volatile String watchedCache = newId();
 
     // Changed only while holding this object's lock.

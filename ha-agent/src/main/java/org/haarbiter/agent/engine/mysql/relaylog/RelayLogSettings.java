@@ -16,7 +16,10 @@ public record RelayLogSettings(String basename, boolean synced, boolean droppedA
                     + " @@global.relay_log_recovery AS RELAY_LOG_RECOVERY, @@global.sync_relay_log=1 AND @@global.sync_binlog=1"
                     + " AND @@global.innodb_flush_log_at_trx_commit IN (1,3) AS RELAY_LOG_SYNCED";
 
-    /** Parses {@link #COLUMNS}. A path in the data directory becomes relative, because the agent may have that mounted elsewhere. */
+    /**
+     * Parses {@link #COLUMNS}. A path in the data directory becomes relative, because the agent may have that mounted
+     * elsewhere.
+     */
     public static RelayLogSettings of(QueryResult row) {
         String basename = row.text(0, "RELAY_LOG_BASENAME");
         String dataDirectory = row.text(0, "DATADIR");

@@ -13,10 +13,16 @@ import org.jspecify.annotations.Nullable;
 public final class LagEstimator {
     private static final int MAX_SAMPLES = 512;
 
-    /** Two heartbeat periods. Events for this long without a heartbeat or a complete transaction belong to a large transaction. */
+    /**
+     * Two heartbeat periods. Events for this long without a heartbeat or a complete transaction belong to a large
+     * transaction.
+     */
     private static final long MIN_TRANSFER_NANOS = 400_000_000;
 
-    /** A transfer has ended after this time without an event: the {@code replica_net_timeout} of the sample configurations. */
+    /**
+     * A transfer has ended after this time without an event: the {@code replica_net_timeout} of the sample
+     * configurations.
+     */
     private static final long TRANSFER_TIMEOUT_MILLIS = 4_000;
 
     private record Sample(long nanos, Position received) {}
@@ -40,7 +46,10 @@ public final class LagEstimator {
 
     private boolean writable;
 
-    /** Restarts the commits' wait when a fence ends, because that has kept the replicas out. Call it first for each probe. */
+    /**
+     * Restarts the commits' wait when a fence ends, because that has kept the replicas out. Call it first for each
+     * probe.
+     */
     public void setWritable(boolean nowWritable) {
         commitsWaiting &= writable || !nowWritable;
         writable = nowWritable;

@@ -15,16 +15,19 @@ import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Identifies the connections that may acknowledge a server's commits. The queries visit every session, so they run only in the probe
- * that finds a new number of semi-sync replicas, and then at growing intervals. The repetitions catch a connection that was still
- * closing, and one that replaced another between two probes. Confined to the probe thread, except for {@link #last}.
+ * Identifies the connections that may acknowledge a server's commits. The queries visit every session, so they run only
+ * in the probe that finds a new number of semi-sync replicas, and then at growing intervals. The repetitions catch a
+ * connection that was still closing, and one that replaced another between two probes. Confined to the probe thread,
+ * except for {@link #last}.
  */
 public final class ReplicaConnectionReader {
     private static final long FIRST_INTERVAL_NANOS = 250_000_000;
     private static final long PROCESS_LIST_INTERVAL_NANOS = 4 * FIRST_INTERVAL_NANOS;
     private static final long MAX_INTERVAL_NANOS = 5_000_000_000L;
 
-    /** A MySQL client asks for semi-sync and gives its UUID in user variables, whether or not it registers as a replica. */
+    /**
+     * A MySQL client asks for semi-sync and gives its UUID in user variables, whether or not it registers as a replica.
+     */
     private static final String MYSQL_SQL = "SELECT t.PROCESSLIST_HOST, " + userVariable("'replica_uuid','slave_uuid'")
             + ", " + userVariable("'rpl_semi_sync_replica','rpl_semi_sync_slave'")
             + ", (SELECT MAX(s.PORT) FROM performance_schema.socket_instances s WHERE s.THREAD_ID=t.THREAD_ID)"
@@ -155,7 +158,10 @@ public final class ReplicaConnectionReader {
         return !threads.text(row, 2).isEmpty() && !threads.text(row, 2).equals("0");
     }
 
-    /** A server hides connections without an error if performance_schema is off (MySQL), or the agent lacks PROCESS (MariaDB). */
+    /**
+     * A server hides connections without an error if performance_schema is off (MySQL), or the agent lacks PROCESS
+     * (MariaDB).
+     */
     private static ReplicaConnections ifComplete(int syncReplicas, List<Connection> connections) {
         return connections.size() < syncReplicas
                 ? ReplicaConnections.UNKNOWN

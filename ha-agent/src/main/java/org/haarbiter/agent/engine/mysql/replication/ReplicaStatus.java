@@ -107,13 +107,19 @@ public record ReplicaStatus(
         return requiredAcks > 0 && semiSync.syncReplicas() >= requiredAcks;
     }
 
-    /** True if both the setting and the receiver, unless it is stopped, have this value. The setting does not affect a running receiver. */
+    /**
+     * True if both the setting and the receiver, unless it is stopped, have this value. The setting does not affect a
+     * running receiver.
+     */
     public boolean matchesAcks(boolean sendsAcks) {
         return semiSync.replicaEnabled() == sendsAcks
                 && (receiver == ReceiverState.STOPPED || semiSync.replicaActive() == sendsAcks);
     }
 
-    /** The threads that a statement has stopped, or that were not started. One that has stopped with an error does not count. */
+    /**
+     * The threads that a statement has stopped, or that were not started. One that has stopped with an error does not
+     * count.
+     */
     public ReplicationThreads stoppedThreads() {
         return source == null
                 ? ReplicationThreads.NONE

@@ -18,7 +18,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The replication channels that an operator has configured to external sources, in addition to the group's channel.
- * They are preserved regardless of the server's role in its group, except for the one that {@link ExternalChannel} moves.
+ * They are preserved regardless of the server's role in its group, except for the one that {@link ExternalChannel}
+ * moves.
  *
  * <p>However, MySQL and MariaDB have a single semi-sync setting for all channels. If one channel's receiver is stopped
  * or the setting is toggled, the others misparse the next event and stop with an error (seen in MySQL 9.7 and MariaDB

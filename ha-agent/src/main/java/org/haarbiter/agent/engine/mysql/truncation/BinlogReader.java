@@ -14,8 +14,9 @@ import java.util.UUID;
 import java.util.zip.CRC32;
 
 /**
- * Reads the events of a MySQL binary log file in order, in constant memory, and checks their positions and checksums. The accessors describe
- * the current event, and throw {@link IndexOutOfBoundsException} if it is too short for its type. Not thread-safe.
+ * Reads the events of a MySQL binary log file in order, in constant memory, and checks their positions and checksums.
+ * The accessors describe the current event, and throw {@link IndexOutOfBoundsException} if it is too short for its
+ * type. Not thread-safe.
  */
 final class BinlogReader implements AutoCloseable {
     static final int QUERY = 2;

@@ -10,8 +10,9 @@ import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The transactions at the end of a crashed server's binary log that the primary is missing. For each of them, crash recovery either undoes
- * every effect once it is removed from the log, or InnoDB has committed it together with its GTID.
+ * The transactions at the end of a crashed server's binary log that the primary is missing. For each of them, crash
+ * recovery either undoes every effect once it is removed from the log, or InnoDB has committed it together with its
+ * GTID.
  *
  * @param headerBytes the length of the file's header, up to the end of the format description event
  * @param offset where the first of the transactions begins
@@ -23,7 +24,10 @@ record BinlogTail(long headerBytes, long offset, MysqlGtidSet gtids) {
 
     private static final String XA_START = "XA START ";
 
-    /** These statements change files or libraries that a rollback does not restore. A match in a name or comment only costs a rebuild. */
+    /**
+     * These statements change files or libraries that a rollback does not restore. A match in a name or comment only
+     * costs a rebuild.
+     */
     private static final Pattern EXTERNAL_DDL =
             Pattern.compile("(?i)(?<![a-z_])(DATABASE|SCHEMA|TABLESPACE|PLUGIN|COMPONENT)\\b");
 
@@ -35,7 +39,8 @@ record BinlogTail(long headerBytes, long offset, MysqlGtidSet gtids) {
      *
      * @param primary every transaction that the primary has
      * @return null if the server closed the file, or the primary has all its transactions
-     * @throws IOException if the file is unreadable or damaged, or removing the tail would not be safe; the message gives the reason
+     * @throws IOException if the file is unreadable or damaged, or removing the tail would not be safe; the message
+     *     gives the reason
      */
     static @Nullable BinlogTail find(Path log, MysqlGtidSet primary) throws IOException {
         try (BinlogReader reader = BinlogReader.open(log)) {
@@ -149,7 +154,10 @@ record BinlogTail(long headerBytes, long offset, MysqlGtidSet gtids) {
         return false;
     }
 
-    /** Recovery looks prepared XA transactions up by XID. It would commit a removed one if an earlier one had the same XID. */
+    /**
+     * Recovery looks prepared XA transactions up by XID. It would commit a removed one if an earlier one had the same
+     * XID.
+     */
     private static void requireUnusedXids(Path log, long offset, Set<String> xaStarts) throws IOException {
         try (BinlogReader reader = BinlogReader.open(log)) {
             while (reader.next() && reader.start() < offset) {

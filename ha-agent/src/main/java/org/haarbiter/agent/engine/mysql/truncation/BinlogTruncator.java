@@ -29,17 +29,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Truncates the last binary log of a crashed MySQL primary. A commit that waits for an ack is only prepared in InnoDB, and crash recovery
- * rolls it back unless it is in that log.
+ * Truncates the last binary log of a crashed MySQL primary. A commit that waits for an ack is only prepared in InnoDB,
+ * and crash recovery rolls it back unless it is in that log.
  *
- * <p>A removed transaction that was already committed stays visible: InnoDB stores the GTID with the commit, and adds it to
- * {@code gtid_executed} at startup. That does not hold for a commit by crash recovery, so a log is only truncated before the first start
- * since the crash. A hard link to InnoDB's temporary tablespace proves that, because each start replaces that file before recovery.
- * The link is also the signal for the start hook in {@code scripts/bin/ha-agent}, which renames it and waits until it is deleted.
+ * <p>A removed transaction that was already committed stays visible: InnoDB stores the GTID with the commit, and adds
+ * it to {@code gtid_executed} at startup. That does not hold for a commit by crash recovery, so a log is only truncated
+ * before the first start since the crash. A hard link to InnoDB's temporary tablespace proves that, because each start
+ * replaces that file before recovery. The link is also the signal for the start hook in {@code scripts/bin/ha-agent},
+ * which renames it and waits until it is deleted.
  *
- * <p>A start with {@code innodb_force_recovery} can lose the stored GTIDs, and a later process cannot tell how an earlier one was started.
- * So only the process that has recovered the truncated log can verify it. An earlier start has either ended before that recovery, or has
- * marked the log as closed. The running process has then recovered no log, or a later one.
+ * <p>A start with {@code innodb_force_recovery} can lose the stored GTIDs, and a later process cannot tell how an
+ * earlier one was started. So only the process that has recovered the truncated log can verify it. An earlier start has
+ * either ended before that recovery, or has marked the log as closed. The running process has then recovered no log, or
+ * a later one.
  */
 public final class BinlogTruncator implements LogTruncator {
     private static final Logger LOG = LoggerFactory.getLogger(BinlogTruncator.class);
@@ -49,9 +51,10 @@ public final class BinlogTruncator implements LogTruncator {
             + " (SELECT GROUP_CONCAT(ENGINE) FROM information_schema.ENGINES WHERE XA='YES'), @@global.log_bin_basename";
 
     /**
-     * The error codes mean that a page is newer than the end of the redo log. MySQL then starts, but its data may be corrupt. The table
-     * includes the messages of earlier starts, so the statement ends with the time of the truncation, in seconds since 1970.
-     * The last column is 1 if the running process has recovered a binary log: MY-010229 then follows the last start, MY-010116.
+     * The error codes mean that a page is newer than the end of the redo log. MySQL then starts, but its data may be
+     * corrupt. The table includes the messages of earlier starts, so the statement ends with the time of the
+     * truncation, in seconds since 1970. The last column is 1 if the running process has recovered a binary log:
+     * MY-010229 then follows the last start, MY-010116.
      */
     private static final String VERIFY_SQL = "SELECT @@global.gtid_executed, @@global.innodb_force_recovery, COUNT(*),"
             + " (SELECT MAX(IF(ERROR_CODE='MY-010229', LOGGED, NULL)) > MAX(IF(ERROR_CODE='MY-010116', LOGGED, NULL))"
@@ -242,7 +245,10 @@ public final class BinlogTruncator implements LogTruncator {
         }
     }
 
-    /** Takes the lock that InnoDB holds while it runs, and waits for when it starts. Returns null if another process has it. */
+    /**
+     * Takes the lock that InnoDB holds while it runs, and waits for when it starts. Returns null if another process has
+     * it.
+     */
     private static @Nullable FileChannel lockData(Primary primary) throws IOException {
         FileChannel channel = FileChannel.open(primary.systemTablespace(), StandardOpenOption.WRITE);
         boolean locked = false;
@@ -315,8 +321,8 @@ public final class BinlogTruncator implements LogTruncator {
     }
 
     /**
-     * Checks the running server after a truncation; otherwise returns at once. Removed transactions that the server has are errant
-     * transactions like any others. Thread-safe.
+     * Checks the running server after a truncation; otherwise returns at once. Removed transactions that the server has
+     * are errant transactions like any others. Thread-safe.
      *
      * @throws EngineException if the result is not known yet, or can never be known; the member then needs a rebuild
      */

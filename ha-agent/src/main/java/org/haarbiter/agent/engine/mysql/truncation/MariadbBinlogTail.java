@@ -8,8 +8,9 @@ import java.nio.file.Path;
 import org.haarbiter.agent.engine.mysql.client.BinlogEncryption;
 
 /**
- * Examines the commits that wait at the end of a MariaDB server's binary log. Crash recovery removes them if each ends with an XID event.
- * If DDL, XA or a write to a non-transactional table follows one that does, the server refuses to start.
+ * Examines the commits that wait at the end of a MariaDB server's binary log. Crash recovery removes them if each ends
+ * with an XID event. If DDL, XA or a write to a non-transactional table follows one that does, the server refuses to
+ * start.
  */
 public final class MariadbBinlogTail {
     private static final int HEADER_BYTES = 19;
@@ -23,8 +24,9 @@ public final class MariadbBinlogTail {
     private MariadbBinlogTail() {}
 
     /**
-     * True if crash recovery would roll back everything from this offset on. An encrypted log shows only the lengths of its events, so only
-     * its last transaction is examined. That finds all DDL, because nothing is logged behind a statement that queues for its ack.
+     * True if crash recovery would roll back everything from this offset on. An encrypted log shows only the lengths of
+     * its events, so only its last transaction is examined. That finds all DDL, because nothing is logged behind a
+     * statement that queues for its ack.
      *
      * @throws IOException if the file is unreadable or damaged
      */

@@ -7,8 +7,8 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decompresses with the system's libzstd, which dpkg, rpm and systemd depend on. A frame's window can be larger than the agent's heap.
- * Thread-safe.
+ * Decompresses with the system's libzstd, which dpkg, rpm and systemd depend on. A frame's window can be larger than
+ * the agent's heap. Thread-safe.
  */
 public final class Zstd {
     /** ZSTD_inBuffer and ZSTD_outBuffer: a pointer, a size and a position, of 64 bits each. */

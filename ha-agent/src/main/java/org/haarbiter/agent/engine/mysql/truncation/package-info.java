@@ -1,4 +1,7 @@
-/** Removes a crashed MySQL primary's unacknowledged transactions from its binary log, so that crash recovery rolls them back. */
+/**
+ * Removes a crashed MySQL primary's unacknowledged transactions from its binary log, so that crash recovery rolls them
+ * back.
+ */
 @NullMarked
 package org.haarbiter.agent.engine.mysql.truncation;
 

@@ -23,9 +23,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Connects the agent to its own MariaDB server as a semi-sync replica, for a moment. The server takes the position at which such a replica
- * starts as an ack ({@code dump_start} in {@code sql/semisync_master.cc}). That ends the wait of a session that {@code KILL SOFT} has
- * disconnected, which no other kill can. If the agent {@linkplain #hasFailed fails} at that, only a restart does. Thread-safe.
+ * Connects the agent to its own MariaDB server as a semi-sync replica, for a moment. The server takes the position at
+ * which such a replica starts as an ack ({@code dump_start} in {@code sql/semisync_master.cc}). That ends the wait of a
+ * session that {@code KILL SOFT} has disconnected, which no other kill can. If the agent {@linkplain #hasFailed fails}
+ * at that, only a restart does. Thread-safe.
  */
 public final class AgentReplica {
     private static final Logger LOG = LoggerFactory.getLogger(AgentReplica.class);
@@ -57,8 +58,8 @@ public final class AgentReplica {
     }
 
     /**
-     * The end of the binary log; null if the agent cannot acknowledge it, because it cannot see the file or {@linkplain #onKilled log in}.
-     * SHOW MASTER STATUS would block behind waiting commits.
+     * The end of the binary log; null if the agent cannot acknowledge it, because it cannot see the file or
+     * {@linkplain #onKilled log in}. SHOW MASTER STATUS would block behind waiting commits.
      */
     public @Nullable LogPosition endOfLog(
             ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline) throws MysqlException {
@@ -81,7 +82,8 @@ public final class AgentReplica {
     }
 
     /**
-     * Completes the waiting commits up to a position. The caller ensures that the replicas have them, or that no client is told.
+     * Completes the waiting commits up to a position. The caller ensures that the replicas have them, or that no client
+     * is told.
      *
      * @param position a result of {@link #endOfLog}; null counts as a failure
      */
@@ -147,8 +149,8 @@ public final class AgentReplica {
     }
 
     /**
-     * True if the agent can log in as a replica now, or lacks only a connection, which disconnecting the clients frees. Acknowledges
-     * nothing, and a failure does not count for {@link #hasFailed}.
+     * True if the agent can log in as a replica now, or lacks only a connection, which disconnecting the clients frees.
+     * Acknowledges nothing, and a failure does not count for {@link #hasFailed}.
      */
     public boolean mayConnect(Deadline deadline) {
         try {

@@ -40,7 +40,10 @@ public final class BlockedWriteResolver {
     /** The maximum number of sessions killed at once; the next probe kills the rest. */
     static final int MAX_KILL_BATCH = 1_000;
 
-    /** The accounts that may manage connections, as {@code 'user'@'host'}. MySQL's offline_mode spares the same accounts. */
+    /**
+     * The accounts that may manage connections, as {@code 'user'@'host'}. MySQL's offline_mode spares the same
+     * accounts.
+     */
     private static final String ADMIN_ACCOUNTS_SQL = "SELECT DISTINCT GRANTEE FROM information_schema.USER_PRIVILEGES"
             + " WHERE PRIVILEGE_TYPE IN ('SUPER', 'CONNECTION_ADMIN', 'CONNECTION ADMIN')";
 
@@ -263,7 +266,8 @@ public final class BlockedWriteResolver {
     }
 
     /**
-     * The sessions from before the promotion, if another session's statement that began after it has run for a second; otherwise none.
+     * The sessions from before the promotion, if another session's statement that began after it has run for a second;
+     * otherwise none.
      *
      * @param elapsedSeconds the time since the promotion
      */

@@ -12,14 +12,15 @@ import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects a MySQL server that waits for an ack which it can never receive. An account statement, such as CREATE USER or GRANT, holds the
- * ACL cache lock until its commit is acknowledged, and a replica needs that lock to log in. So does every SET GLOBAL and every query of
- * performance_schema, and KILL does not end the wait. Only a restart does. MariaDB releases its lock first.
+ * Detects a MySQL server that waits for an ack which it can never receive. An account statement, such as CREATE USER or
+ * GRANT, holds the ACL cache lock until its commit is acknowledged, and a replica needs that lock to log in. So does
+ * every SET GLOBAL and every query of performance_schema, and KILL does not end the wait. Only a restart does. MariaDB
+ * releases its lock first.
  *
- * <p>The probe takes no lock, so such a server looks healthy, while one status query stays pending and no commit completes. That is only a
- * suspicion: an account statement or a backup behind one large commit looks the same. The evidence is that fewer replicas are connected than
- * the commit needs, and that no other can log in. Whatever is unknown counts against a deadlock. Confined to the probe thread,
- * except for {@link #expectAcks}.
+ * <p>The probe takes no lock, so such a server looks healthy, while one status query stays pending and no commit
+ * completes. That is only a suspicion: an account statement or a backup behind one large commit looks the same. The
+ * evidence is that fewer replicas are connected than the commit needs, and that no other can log in. Whatever is
+ * unknown counts against a deadlock. Confined to the probe thread, except for {@link #expectAcks}.
  */
 public final class CommitDeadlockDetector {
     /** A pause of the host lets the timeout pass between two probes. */
@@ -60,7 +61,10 @@ public final class CommitDeadlockDetector {
         expectedAcks = requiredAcks;
     }
 
-    /** Records that the status was read after this response to a probe. A promotion sets the acks before it enables writes. */
+    /**
+     * Records that the status was read after this response to a probe. A promotion sets the acks before it enables
+     * writes.
+     */
     public void onStatus(ProbeResult probe) {
         if (probe.writable()) {
             expectedAcks = 0;
@@ -68,7 +72,8 @@ public final class CommitDeadlockDetector {
     }
 
     /**
-     * Records a response to a probe, and returns true if the server is deadlocked. The last check may take one probe timeout.
+     * Records a response to a probe, and returns true if the server is deadlocked. The last check may take one probe
+     * timeout.
      *
      * @param statusBlocked true if the status query is pending, and no disk failure explains that
      * @param requiredAcks the acks that a commit waited for without a timeout, in the last status

@@ -14,11 +14,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Kills the binary log dump threads whose replicas' hosts are gone. After a power loss or a partition, the kernel keeps such a connection for
- * about 15 minutes. The primary counts it as a sync replica meanwhile, so the leader could not drop that replica from the sync set.
+ * Kills the binary log dump threads whose replicas' hosts are gone. After a power loss or a partition, the kernel keeps
+ * such a connection for about 15 minutes. The primary counts it as a sync replica meanwhile, so the leader could not
+ * drop that replica from the sync set.
  *
- * <p>The evidence is TCP's own: the heartbeats to the replica are retransmitted without an answer. The kernel of a host whose server is slow
- * or frozen does answer. The kill completes no waiting commit, because the primary also waits without replicas. Confined to the probe thread.
+ * <p>The evidence is TCP's own: the heartbeats to the replica are retransmitted without an answer. The kernel of a host
+ * whose server is slow or frozen does answer. The kill completes no waiting commit, because the primary also waits
+ * without replicas. Confined to the probe thread.
  */
 final class DeadDumpThreadKiller {
     private static final Logger LOG = LoggerFactory.getLogger(DeadDumpThreadKiller.class);
@@ -29,7 +31,10 @@ final class DeadDumpThreadKiller {
     /** They take 1.4 s with Linux's minimum retransmission timeout. */
     static final int RETRANSMISSIONS = 3;
 
-    /** How long every check must find them. By then a live replica has abandoned the connection itself ({@code replica_net_timeout}). */
+    /**
+     * How long every check must find them. By then a live replica has abandoned the connection itself
+     * ({@code replica_net_timeout}).
+     */
     private static final long SILENCE_NANOS = 4_000_000_000L;
 
     private final LocalServer local;

@@ -23,7 +23,10 @@ final class GlobalLockDetector {
     /** Limits the query to 1% of the elapsed time: it is slow with thousands of connections. */
     private static final long INTERVAL_FACTOR = 100;
 
-    /** The query for the number of waiting statements, in {@code WAITING}, and the lock's holder, in {@code HOLDER}: 0 if unknown. */
+    /**
+     * The query for the number of waiting statements, in {@code WAITING}, and the lock's holder, in {@code HOLDER}: 0
+     * if unknown.
+     */
     private final String sql;
 
     private @Nullable Position lastApplied;

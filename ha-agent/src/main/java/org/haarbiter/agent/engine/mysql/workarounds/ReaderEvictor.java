@@ -48,8 +48,8 @@ public final class ReaderEvictor {
     }
 
     /**
-     * As {@link CommandRunner#tryRun}, for statements that stop a replication thread. They wait for an applier that a reader's lock blocks, so the
-     * clients are disconnected if no response has arrived after a second.
+     * As {@link CommandRunner#tryRun}, for statements that stop a replication thread. They wait for an applier that a
+     * reader's lock blocks, so the clients are disconnected if no response has arrived after a second.
      */
     public List<QueryResult> tryRunEvictingReaders(ResumableQuery query, Deadline deadline)
             throws EngineException, MysqlException {
@@ -73,7 +73,10 @@ public final class ReaderEvictor {
         }
     }
 
-    /** Waits for a statement that an earlier command left running. A reader may block it, and with it every later command. */
+    /**
+     * Waits for a statement that an earlier command left running. A reader may block it, and with it every later
+     * command.
+     */
     public void awaitPendingStatement(String operation, Deadline deadline) throws EngineException {
         if (commands.connection().isPending()) {
             runEvictingReaders(operation, "DO 0", deadline);

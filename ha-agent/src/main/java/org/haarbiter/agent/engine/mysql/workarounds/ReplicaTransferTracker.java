@@ -5,8 +5,9 @@ import java.util.Map;
 import org.haarbiter.agent.process.TcpDelivery;
 
 /**
- * Tracks what a primary's replicas receive while a commit waits for its ack. MariaDB does not show which connections are semi-sync. So a
- * sync replica is known to respond only if fewer connections are silent than there are sync replicas. Not thread-safe.
+ * Tracks what a primary's replicas receive while a commit waits for its ack. MariaDB does not show which connections
+ * are semi-sync. So a sync replica is known to respond only if fewer connections are silent than there are sync
+ * replicas. Not thread-safe.
  */
 final class ReplicaTransferTracker {
     /** Two periods of the replication heartbeat, which a responsive host acknowledges even if its server is frozen. */

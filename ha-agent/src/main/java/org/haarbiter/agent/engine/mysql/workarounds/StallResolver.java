@@ -15,8 +15,8 @@ import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Applies the workarounds for the known ways in which a primary stalls. For the probe thread, except for {@link #onPromoted}, {@link
- * #onRequiredAcksSet}, {@link #markLeaderContact} and {@link #close}.
+ * Applies the workarounds for the known ways in which a primary stalls. For the probe thread, except for
+ * {@link #onPromoted}, {@link #onRequiredAcksSet}, {@link #markLeaderContact} and {@link #close}.
  */
 public final class StallResolver implements AutoCloseable {
     private final LocalServer local;
@@ -78,15 +78,18 @@ public final class StallResolver implements AutoCloseable {
         cloneResolver.cancelRestore();
     }
 
-    /** Enables semi-sync again if a workaround has left it disabled. Call it before each query of the replication status. */
+    /**
+     * Enables semi-sync again if a workaround has left it disabled. Call it before each query of the replication
+     * status.
+     */
     public void restoreSemiSync(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
         cloneResolver.restoreSemiSync(connection, server, deadline);
     }
 
     /**
-     * Keeps a query timeout from completing the stalled commits of a writable server. That is a race with the client, so call it before any
-     * statement that may wait. The parameters are those of {@link #onWritable}.
+     * Keeps a query timeout from completing the stalled commits of a writable server. That is a race with the client,
+     * so call it before any statement that may wait. The parameters are those of {@link #onWritable}.
      */
     public void guardCommits(
             ReconnectingMysqlConnection connection,

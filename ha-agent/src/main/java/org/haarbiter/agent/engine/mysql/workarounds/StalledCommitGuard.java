@@ -21,17 +21,18 @@ import org.slf4j.LoggerFactory;
  * whole commit group. If it gets {@code KILL QUERY}, which drivers send when a statement times out, all these commits
  * succeed ({@code commit_trx} in {@code sql/semisync_master.cc}).
  *
- * <p>So that session gets {@code KILL SOFT} before the timeout. That closes its connection but does not end its wait, and the server
- * ignores every later kill. A TCP reset is not enough: if a partition drops it, the client cancels the commit once the link is back. All
- * later commits queue behind the session on a mutex, which no kill interrupts. Their clients stay connected: each would reconnect and leave
- * another session behind, until no replica could connect.
+ * <p>So that session gets {@code KILL SOFT} before the timeout. That closes its connection but does not end its wait,
+ * and the server ignores every later kill. A TCP reset is not enough: if a partition drops it, the client cancels the
+ * commit once the link is back. All later commits queue behind the session on a mutex, which no kill interrupts. Their
+ * clients stay connected: each would reconnect and leave another session behind, until no replica could connect.
  *
- * <p>The kill gives its client an error for a commit that usually succeeds later, so a healthy group is spared. No session is killed while
- * a sync replica is receiving. While a sync replica's host and the leader respond, the guard waits as long as the documented query timeout
- * allows: the leader would learn of an earlier cancellation from the next probe.
+ * <p>The kill gives its client an error for a commit that usually succeeds later, so a healthy group is spared. No
+ * session is killed while a sync replica is receiving. While a sync replica's host and the leader respond, the guard
+ * waits as long as the documented query timeout allows: the leader would learn of an earlier cancellation from the next
+ * probe.
  *
- * <p>A partition also delays statements, which then arrive just before their cancellations. So a server that is cut off closes its idle
- * sessions, and those statements never run.
+ * <p>A partition also delays statements, which then arrive just before their cancellations. So a server that is cut off
+ * closes its idle sessions, and those statements never run.
  *
  * <p>{@code CancelledCommitTracker} detects the commits that get past this. Confined to the probe thread.
  * Model rule: {@code CANCEL_RESETS_CLIENT}.
@@ -52,8 +53,8 @@ final class StalledCommitGuard {
     private static final long STATEMENTS_MILLIS = 250;
 
     /**
-     * The limit in the second after a pause of the host. The statements that the pause has delayed have used up most of their timeouts
-     * before they run. This is longer than an ack from another site takes.
+     * The limit in the second after a pause of the host. The statements that the pause has delayed have used up most of
+     * their timeouts before they run. This is longer than an ack from another site takes.
      */
     private static final long STALL_AFTER_PAUSE_MILLIS = 50;
 
@@ -62,7 +63,10 @@ final class StalledCommitGuard {
     /** The shortest gap between two probes that indicates a pause. */
     private static final long MIN_PAUSE_GAP_MILLIS = 450;
 
-    /** A large transaction gets at least the time for 100 Mbit/s. TCP does not show a replica that works through its receive buffer. */
+    /**
+     * A large transaction gets at least the time for 100 Mbit/s. TCP does not show a replica that works through its
+     * receive buffer.
+     */
     private static final long BYTES_PER_MILLI = 12_500;
 
     private static final String WAITING_SESSION_SQL =
@@ -72,8 +76,8 @@ final class StalledCommitGuard {
             "SELECT ID, USER FROM information_schema.PROCESSLIST WHERE COMMAND='Sleep' AND HOST LIKE '%:%'";
 
     /**
-     * The time after the last ack in which the guard looks for a partition. Each look makes the kernel walk its table of connections, so a
-     * busy server and an idle one are spared.
+     * The time after the last ack in which the guard looks for a partition. Each look makes the kernel walk its table
+     * of connections, so a busy server and an idle one are spared.
      */
     private static final long WATCH_FROM_NANOS = 300_000_000;
 
@@ -229,7 +233,10 @@ final class StalledCommitGuard {
         }
     }
 
-    /** True if TCP gets no answer from any replica's host. One silent connection is more likely the fault of its other end. */
+    /**
+     * True if TCP gets no answer from any replica's host. One silent connection is more likely the fault of its other
+     * end.
+     */
     private boolean isCutOff(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
         Set<Integer> silent = connectionReset.unresponsiveClientPorts(1);

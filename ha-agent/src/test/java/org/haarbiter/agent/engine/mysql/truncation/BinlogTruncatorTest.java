@@ -23,7 +23,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The server has crashed with transactions 1 to 4, and its start hook waits. Each call of {@link #agent} is a new agent process. */
+/**
+ * The server has crashed with transactions 1 to 4, and its start hook waits. Each call of {@link #agent} is a new agent
+ * process.
+ */
 class BinlogTruncatorTest {
     private static final String PRIMARY = SERVER + ":1-2";
 

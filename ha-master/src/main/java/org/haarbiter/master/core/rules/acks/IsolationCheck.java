@@ -13,7 +13,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Detects a healthy primary that is partitioned from its replicas; see {@code IsolatedPrimaryRule}. Stateless. */
 public final class IsolationCheck {
-    /** The time that agents need to confirm a partition: two connection attempts that time out, with a delay between them. */
+    /**
+     * The time that agents need to confirm a partition: two connection attempts that time out, with a delay between
+     * them.
+     */
     public static final long CONFIRMATION_MILLIS = 20_000;
 
     /** Two of Redis's replication pings, and less than an agent waits before it reports a lost carrier. */
@@ -21,7 +24,10 @@ public final class IsolationCheck {
 
     private IsolationCheck() {}
 
-    /** True if the primary is healthy, but {@link #hasLostCarrier}, or two or more replicas are reachable and none can connect to it. */
+    /**
+     * True if the primary is healthy, but {@link #hasLostCarrier}, or two or more replicas are reachable and none can
+     * connect to it.
+     */
     public static boolean isIsolated(GroupSnapshot snapshot) {
         return hasLostCarrier(snapshot)
                 || (replicasReceiveNothing(snapshot)

@@ -11,12 +11,13 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 
 /**
- * Finds commits that wait for acks which will never come. MySQL and MariaDB request an ack only for what they send, so a replica that
- * has lost its ack with a connection does not repeat it. The next commit would end the wait, but all clients may be waiting, and
- * MariaDB logs nothing more behind two waiting commit groups.
+ * Finds commits that wait for acks which will never come. MySQL and MariaDB request an ack only for what they send, so
+ * a replica that has lost its ack with a connection does not repeat it. The next commit would end the wait, but all
+ * clients may be waiting, and MariaDB logs nothing more behind two waiting commit groups.
  *
- * <p>The report of a replica then takes the place of its ack. That keeps the invariant however late the goal arrives, as a delayed
- * ack does, because each {@link org.haarbiter.master.core.observed.CommitBarrier} includes the waiting commits. Stateless.
+ * <p>The report of a replica then takes the place of its ack. That keeps the invariant however late the goal arrives,
+ * as a delayed ack does, because each {@link org.haarbiter.master.core.observed.CommitBarrier} includes the waiting
+ * commits. Stateless.
  */
 public final class LostAckCheck {
     private LostAckCheck() {}

@@ -88,8 +88,9 @@ public final class SemiSyncRules {
     }
 
     /**
-     * The site whose loss blocks all commits although the group must survive it; null if there is none. A site that is only cut off from the
-     * primary gets the full timeout, because {@code IsolatedPrimaryRule} may fail over to it instead.
+     * The site whose loss blocks all commits although the group must survive it; null if there is none. A site that is
+     * only cut off from the primary gets the full timeout, because {@code IsolatedPrimaryRule} may fail over to it
+     * instead.
      */
     private static @Nullable String lostSite(GroupSnapshot snapshot, ReceivedReport primary, long timeoutNanos) {
         Group group = snapshot.adopted();
@@ -119,7 +120,10 @@ public final class SemiSyncRules {
                 && !lastReport.isReplicating();
     }
 
-    /** True for a local replica that has just been told to acknowledge. It receives nothing while it reconnects for that. */
+    /**
+     * True for a local replica that has just been told to acknowledge. It receives nothing while it reconnects for
+     * that.
+     */
     private static boolean isEnablingAcks(GroupSnapshot snapshot, Member replica) {
         ReceivedReport lastReport = snapshot.runningReport(replica.name());
         return lastReport != null

@@ -21,26 +21,32 @@ import org.jspecify.annotations.Nullable;
 /**
  * Chooses which replicas should acknowledge a primary's commits. Stateless.
  *
- * <p>A group that must survive a site uses the replicas outside the primary's site. While none of those works it uses the local ones, and if the
- * only other site is lost and there is no local one, none. Any other group uses all replicas. {@code SyncSetRule} applies the same choice to a
- * steady group.
+ * <p>A group that must survive a site uses the replicas outside the primary's site. While none of those works it uses
+ * the local ones, and if the only other site is lost and there is no local one, none. Any other group uses all
+ * replicas. {@code SyncSetRule} applies the same choice to a steady group.
  */
 public final class SyncSetPlanner {
     private SyncSetPlanner() {}
 
-    /** True if the leader chooses the group's sync replicas. In any other group, all replicas have the role {@code SYNC}. */
+    /**
+     * True if the leader chooses the group's sync replicas. In any other group, all replicas have the role
+     * {@code SYNC}.
+     */
     public static boolean appliesTo(Group group) {
         return group.protocol().gtidBased() && group.isLosslessByAcks();
     }
 
-    /** True if only remote replicas should acknowledge. An adoption or a release restarts them in turn, so it needs all replicas. */
+    /**
+     * True if only remote replicas should acknowledge. An adoption or a release restarts them in turn, so it needs all
+     * replicas.
+     */
     public static boolean prefersRemote(GroupSnapshot snapshot) {
         return snapshot.adopted().mustSurviveSite() && snapshot.state().runningTransition(snapshot.name()) == null;
     }
 
     /**
-     * False for a member that must not join the sync set: a backup replica, which is not electable, and a delayed one. Neither could take
-     * over with the writes that only it has acknowledged.
+     * False for a member that must not join the sync set: a backup replica, which is not electable, and a delayed one.
+     * Neither could take over with the writes that only it has acknowledged.
      */
     public static boolean isSuitable(GroupSnapshot snapshot, Member member) {
         ReceivedReport lastReport = snapshot.reportOf(member.name());
@@ -84,8 +90,8 @@ public final class SyncSetPlanner {
     }
 
     /**
-     * The site without which a primary in the given site may write without acks; null if there is none. It has all members outside the
-     * primary's site, so no replica could return before the site does.
+     * The site without which a primary in the given site may write without acks; null if there is none. It has all
+     * members outside the primary's site, so no replica could return before the site does.
      */
     public static @Nullable String onlyOtherSite(Group group, String primarySite) {
         List<String> others = group.members().values().stream()
@@ -194,7 +200,10 @@ public final class SyncSetPlanner {
         return lastReport != null && lastReport.isReplicating();
     }
 
-    /** True if the replica may be connected to the candidate with acks before it learns of the selection. Model rule: {@code KEEP_ATTACHED}. */
+    /**
+     * True if the replica may be connected to the candidate with acks before it learns of the selection. Model rule:
+     * {@code KEEP_ATTACHED}.
+     */
     private static boolean mayAckAlready(Group group, Member replica, boolean sealed) {
         boolean catchingUp = group.phase() instanceof Phase.Sealing sealing
                 && sealing.catchUp() != null
@@ -203,8 +212,9 @@ public final class SyncSetPlanner {
     }
 
     /**
-     * The role of a member that joins a steady group. It acknowledges at once if it is up to date, or if no other replica could. Its history
-     * must be complete too: every failover would need its seal, which does not count until then.
+     * The role of a member that joins a steady group. It acknowledges at once if it is up to date, or if no other
+     * replica could. Its history must be complete too: every failover would need its seal, which does not count until
+     * then.
      */
     public static AckRole atJoin(
             GroupSnapshot snapshot, Member member, ReceivedReport lastReport, ReceivedReport primary) {

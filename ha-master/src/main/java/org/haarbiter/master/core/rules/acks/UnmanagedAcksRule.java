@@ -22,12 +22,15 @@ import org.haarbiter.master.core.state.PolicyEntries.UnmanagedAcksChanged;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks acknowledgements from clients that are not replicas of the group. The lossless proof assumes that W of the group's replicas
- * have every acknowledged write, which such a client breaks until the replicas have caught up. The log records that period, so that
- * it outlasts the client's connection, the primary's process and the leader. Stateless.
+ * Tracks acknowledgements from clients that are not replicas of the group. The lossless proof assumes that W of the
+ * group's replicas have every acknowledged write, which such a client breaks until the replicas have caught up. The log
+ * records that period, so that it outlasts the client's connection, the primary's process and the leader. Stateless.
  */
 public final class UnmanagedAcksRule {
-    /** How long the primary's connections must be unchanged. A commit may complete shortly after its sync replica has left. */
+    /**
+     * How long the primary's connections must be unchanged. A commit may complete shortly after its sync replica has
+     * left.
+     */
     private static final long SETTLE_NANOS = Nanos.ofMillis(1_000);
 
     /** How long a primary may count too many unidentified sync replicas: a replaced connection may still be open. */
@@ -68,7 +71,9 @@ public final class UnmanagedAcksRule {
                 evidence);
     }
 
-    /** True if W replicas have received a position that the primary reported after the last unmanaged client had left. */
+    /**
+     * True if W replicas have received a position that the primary reported after the last unmanaged client had left.
+     */
     private static boolean replicasCaughtUp(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.healthyPrimary();
@@ -125,7 +130,10 @@ public final class UnmanagedAcksRule {
                         : "That connection has ended. Wait until the group's replicas have caught up with the primary.");
     }
 
-    /** Describes the semi-sync clients in the primary's latest report that are not replicas of the group; null if there are none. */
+    /**
+     * Describes the semi-sync clients in the primary's latest report that are not replicas of the group; null if there
+     * are none.
+     */
     private static @Nullable String unmanagedClients(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
@@ -164,8 +172,9 @@ public final class UnmanagedAcksRule {
     }
 
     /**
-     * True if a leaving replica has reconnected without acks, so that it accounts for none of the primary's semi-sync clients. Its old
-     * connection gets a moment to close, unless the log already records such a client: the record must not end meanwhile.
+     * True if a leaving replica has reconnected without acks, so that it accounts for none of the primary's semi-sync
+     * clients. Its old connection gets a moment to close, unless the log already records such a client: the record must
+     * not end meanwhile.
      */
     private static boolean hasStoppedAcks(GroupSnapshot snapshot, ReceivedReport replica, ReceivedReport primary) {
         return replica.report().agentStatus().acksDisabled()
@@ -174,7 +183,9 @@ public final class UnmanagedAcksRule {
                         || primary.probedNanos() >= replica.sinceNanos(MemberClock.ACK_ROLE) + SETTLE_NANOS);
     }
 
-    /** If the primary's agent could not identify the semi-sync clients: by how many they outnumber the group's replicas. */
+    /**
+     * If the primary's agent could not identify the semi-sync clients: by how many they outnumber the group's replicas.
+     */
     private static int unidentifiedClients(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());

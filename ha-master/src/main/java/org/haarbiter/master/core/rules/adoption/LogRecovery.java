@@ -133,7 +133,10 @@ public final class LogRecovery {
                 promote.precededBy("Start the agents of " + String.join(", ", missing) + "."));
     }
 
-    /** Why it is not proved that the primary of the newest unknown stamp has all data and is the only writer; null if it is. */
+    /**
+     * Why it is not proved that the primary of the newest unknown stamp has all data and is the only writer; null if it
+     * is.
+     */
     private static @Nullable String proofGap(GroupSnapshot snapshot, ReceivedReport primary, EpochStamp newest) {
         Group group = snapshot.adopted();
         EpochReports epochs = snapshot.epochs();

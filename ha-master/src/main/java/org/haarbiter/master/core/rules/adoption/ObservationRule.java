@@ -15,7 +15,10 @@ import org.haarbiter.master.core.rules.verdict.Verdict.Fire;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.jspecify.annotations.Nullable;
 
-/** The part of {@code Rule.ADOPT} for a group that is only observed: it records each failover that would have started. Stateless. */
+/**
+ * The part of {@code Rule.ADOPT} for a group that is only observed: it records each failover that would have started.
+ * Stateless.
+ */
 public final class ObservationRule {
     private static final String OBSERVED = "the group is only observed, and its agents change nothing";
 

@@ -22,7 +22,10 @@ import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.Transition;
 import org.jspecify.annotations.Nullable;
 
-/** The members that take part in an adoption or a release, and what their agents report about it. A view of one snapshot. */
+/**
+ * The members that take part in an adoption or a release, and what their agents report about it. A view of one
+ * snapshot.
+ */
 public final class TransitionMembers {
 
     private final GroupSnapshot snapshot;
@@ -90,7 +93,10 @@ public final class TransitionMembers {
         return status == null ? List.of() : status.changes();
     }
 
-    /** The members that have a pending change with this method, other than that of {@link #needingVerification}, in a new set. */
+    /**
+     * The members that have a pending change with this method, other than that of {@link #needingVerification}, in a
+     * new set.
+     */
     public SortedSet<String> needing(Method method) {
         return matching(member -> changes(member).stream()
                 .anyMatch(change -> change.method() == method && change.stage() != ServerChange.VERIFICATION_STAGE));
@@ -103,8 +109,8 @@ public final class TransitionMembers {
     }
 
     /**
-     * True if an adoption may still give the primary its certificate without a restart. A member that joined later can be promoted
-     * without one, and the replicas that verify their source cannot connect until it has it.
+     * True if an adoption may still give the primary its certificate without a restart. A member that joined later can
+     * be promoted without one, and the replicas that verify their source cannot connect until it has it.
      */
     public boolean primaryAwaitsCertificate() {
         return purpose == Purpose.ADOPTION
@@ -165,8 +171,8 @@ public final class TransitionMembers {
     }
 
     /**
-     * Describes the first replica that does not replicate from the primary; null if there is none. A group that was started fenced
-     * replicates only once it is adopted. All members must be running.
+     * Describes the first replica that does not replicate from the primary; null if there is none. A group that was
+     * started fenced replicates only once it is adopted. All members must be running.
      */
     public @Nullable String notReplicating() {
         String primary = primary();
@@ -191,8 +197,8 @@ public final class TransitionMembers {
     }
 
     /**
-     * The member that should be the primary after the release of an adopted group: the original one, which the servers' own
-     * configuration files and clients with a fixed address expect. All members must be running.
+     * The member that should be the primary after the release of an adopted group: the original one, which the servers'
+     * own configuration files and clients with a fixed address expect. All members must be running.
      */
     public String primaryAfterRelease() {
         Transition transition = snapshot.state().transitions().get(snapshot.name());

@@ -31,8 +31,8 @@ import org.haarbiter.master.core.state.TransitionEntries;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses the next step of an adoption or a release, as a pure function of a snapshot. A step begins only when every member has
- * reported what it still needs after the previous one.
+ * Chooses the next step of an adoption or a release, as a pure function of a snapshot. A step begins only when every
+ * member has reported what it still needs after the previous one.
  */
 public final class TransitionPlanner {
 
@@ -191,7 +191,9 @@ public final class TransitionPlanner {
                         : ""));
     }
 
-    /** A release, while the group is still managed. Only a managed group can switch over, so all restarts come first. */
+    /**
+     * A release, while the group is still managed. Only a managed group can switch over, so all restarts come first.
+     */
     private NextStep beginRelease(Group group) {
         String broken = members.notReplicating();
         if (broken != null) {
@@ -225,8 +227,8 @@ public final class TransitionPlanner {
     }
 
     /**
-     * Waits until the primary's agent has stopped enforcing its lease. The group is not given up earlier, because a primary whose lease
-     * expired first needs the masters to become writable again.
+     * Waits until the primary's agent has stopped enforcing its lease. The group is not given up earlier, because a
+     * primary whose lease expired first needs the masters to become writable again.
      */
     private NextStep detach() {
         Group group = snapshot.adopted();
@@ -288,7 +290,10 @@ public final class TransitionPlanner {
                                         + " are restored only by the next restart"));
     }
 
-    /** Why restoring the settings would leave the group without a writer, or could break its replication; null if neither. */
+    /**
+     * Why restoring the settings would leave the group without a writer, or could break its replication; null if
+     * neither.
+     */
     private @Nullable String restoreObstacle() {
         Group released = snapshot.state().releasedGroup(snapshot.name());
         if (released != null
@@ -329,8 +334,8 @@ public final class TransitionPlanner {
     }
 
     /**
-     * One member at a time, because each replica reconnects, and commits wait while none is connected. The primary is last, because only
-     * a replica shows whether the servers accept the certificates.
+     * One member at a time, because each replica reconnects, and commits wait while none is connected. The primary is
+     * last, because only a replica shows whether the servers accept the certificates.
      */
     private NextStep changeVerification(String verb) {
         String member = members.needingVerification().stream()

@@ -5,7 +5,10 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.selection.CandidateRanking;
 
-/** Estimates how long a failover would take now, in ms, without failure detection and any wait for a lease or a hook. Stateless. */
+/**
+ * Estimates how long a failover would take now, in ms, without failure detection and any wait for a lease or a hook.
+ * Stateless.
+ */
 public final class FailoverEstimate {
     /** A failover without a backlog, as measured on MySQL and MariaDB under sysbench. */
     public static final long BASE_MILLIS = 250;

@@ -41,8 +41,9 @@ public final class FailoverInitiator {
     }
 
     /**
-     * Like {@link #startIfReady} for a primary that may only be paused. A group that can lose writes gives it time to return, because no
-     * replica is known to have its last ones. The failover starts early rather than put every replica beyond the lag limit; see {@code OldPrimaryFenceCheck.awaitReturn}.
+     * Like {@link #startIfReady} for a primary that may only be paused. A group that can lose writes gives it time to
+     * return, because no replica is known to have its last ones. The failover starts early rather than put every
+     * replica beyond the lag limit; see {@code OldPrimaryFenceCheck.awaitReturn}.
      *
      * @param returnNanos the time until which the primary may return
      * @param failoverNanos how long after the start of the failover the primary may still accept writes
@@ -87,7 +88,10 @@ public final class FailoverInitiator {
         return startOrQueue(snapshot, trigger, cause);
     }
 
-    /** True if the primary's agent has announced the stop of its server. That is no fault, so no cooldown applies or starts. */
+    /**
+     * True if the primary's agent has announced the stop of its server. That is no fault, so no cooldown applies or
+     * starts.
+     */
     private static boolean isPlannedStop(GroupSnapshot snapshot) {
         ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
         return primary != null && primary.report().agentStatus().switchoverRequest() == SwitchoverRequest.SERVER_STOP;

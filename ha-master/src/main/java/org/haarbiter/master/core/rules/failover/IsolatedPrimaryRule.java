@@ -18,7 +18,8 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Trigger;
 
 /**
- * Fails over from a healthy primary that is partitioned from its replicas, if its commits block or it has lost its carrier. Stateless.
+ * Fails over from a healthy primary that is partitioned from its replicas, if its commits block or it has lost its
+ * carrier. Stateless.
  *
  * <p>A replica that receives nothing does not prove a partition: an operator may have stopped it, its password may be
  * wrong, or a large transaction may be in transit. So each replica's agent must also have failed to connect to the
@@ -63,8 +64,8 @@ public final class IsolatedPrimaryRule {
     }
 
     /**
-     * The time until which a lost carrier counts as a pause: it may last a lease, and the agent must have checked again after that. The
-     * first report may be outdated already, if it could only be sent once the carrier was back.
+     * The time until which a lost carrier counts as a pause: it may last a lease, and the agent must have checked again
+     * after that. The first report may be outdated already, if it could only be sent once the carrier was back.
      */
     private static long carrierReturnNanos(GroupSnapshot snapshot, ReceivedReport primary) {
         int restMillis = Math.max(0, snapshot.settings().leaseMillis() - SwitchoverRequest.VIRTUAL_IP_DELAY_MILLIS);

@@ -51,7 +51,10 @@ public record Readiness(
         return blockers.isEmpty() ? null : remedy.appendTo(blockers.get(0).message());
     }
 
-    /** The cooldown that delays an automatic failover of an adopted group with this trigger, without a subject; null if there is none. */
+    /**
+     * The cooldown that delays an automatic failover of an adopted group with this trigger, without a subject; null if
+     * there is none.
+     */
     public static @Nullable Problem cooldown(GroupSnapshot snapshot, Trigger trigger) {
         long remaining = snapshot.cooldownRemainingMillis(trigger);
         if (remaining == 0) {

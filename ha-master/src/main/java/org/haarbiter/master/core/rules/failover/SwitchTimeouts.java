@@ -10,8 +10,9 @@ import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Extends the timeouts after which a switch in progress gives up on its primary or candidate. Starting again adds work for hosts that may
- * be overloaded, and with a fixed timeout every attempt would fail in the same way. Safety does not depend on these times. Stateless.
+ * Extends the timeouts after which a switch in progress gives up on its primary or candidate. Starting again adds work
+ * for hosts that may be overloaded, and with a fixed timeout every attempt would fail in the same way. Safety does not
+ * depend on these times. Stateless.
  */
 public final class SwitchTimeouts {
     /** The factor for a member that shows signs of being slow, not failed. */
@@ -22,9 +23,11 @@ public final class SwitchTimeouts {
     private SwitchTimeouts() {}
 
     /**
-     * The factor for a timeout that concerns the group's primary. It doubles with each candidate that this switch has abandoned.
+     * The factor for a timeout that concerns the group's primary. It doubles with each candidate that this switch has
+     * abandoned.
      *
-     * @param progressing true if the caller has evidence that the member is only slow. Late heartbeats are such evidence too
+     * @param progressing true if the caller has evidence that the member is only slow. Late heartbeats are such
+     *     evidence too
      */
     static int factor(GroupSnapshot snapshot, boolean progressing) {
         boolean late = snapshot.heartbeatTimeoutNanos(snapshot.adopted().primary()) > configuredNanos(snapshot);
@@ -32,7 +35,10 @@ public final class SwitchTimeouts {
         return Math.min(MAX_FACTOR, (progressing || late ? SLOW_FACTOR : 1) << retries);
     }
 
-    /** Why the switch still waits for a primary that counts as failed; null if it has waited long enough, or the server has exited. */
+    /**
+     * Why the switch still waits for a primary that counts as failed; null if it has waited long enough, or the server
+     * has exited.
+     */
     public static @Nullable String waitReason(GroupSnapshot snapshot) {
         String primary = snapshot.adopted().primary();
         ReceivedReport lastReport = snapshot.reportOf(primary);

@@ -10,7 +10,8 @@ import java.util.TreeSet;
 /**
  * Where the voting masters are. Immutable.
  *
- * @param sites each voter's site, by name. It is empty if it is not configured; such a master is assumed to survive the loss of any site
+ * @param sites each voter's site, by name. It is empty if it is not configured; such a master is assumed to survive the
+ *     loss of any site
  * @param unreachable the voters that are lost already
  */
 public record MasterPlacement(SortedMap<String, String> sites, SortedSet<String> unreachable) {

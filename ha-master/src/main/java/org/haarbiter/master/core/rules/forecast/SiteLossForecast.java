@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param acks who acknowledges commits afterwards; null if writes stop, or the outcome is unknown
  * @param candidates the members of which one would be promoted, the likeliest first; empty unless the group fails over
- * @param waitMillis the longest time for which writes wait on the arbiter's timeouts. The election of a leader, the queue of failovers and
- *     the promotion add to it. Null if writes stop, or the arbiter does not control the time
+ * @param waitMillis the longest time for which writes wait on the arbiter's timeouts. The election of a leader, the
+ *     queue of failovers and the promotion add to it. Null if writes stop, or the arbiter does not control the time
  * @param loss the confirmed writes that may be lost, as a noun phrase such as {@code nothing}
  * @param reason complete sentences
  * @param remedy what an operator can do beforehand if writes would stop

@@ -38,8 +38,8 @@ import org.haarbiter.master.core.state.policy.NoSyncReplicaPolicy;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Computes a {@link SiteLossForecast}. It gives the rules' own checks a snapshot in which the site's members have fallen silent, so a change
- * of those checks changes the forecast too. An instance evaluates one group and one site.
+ * Computes a {@link SiteLossForecast}. It gives the rules' own checks a snapshot in which the site's members have
+ * fallen silent, so a change of those checks changes the forecast too. An instance evaluates one group and one site.
  */
 public final class SiteLossPredictor {
     private static final String NOTHING = "nothing";
@@ -61,8 +61,8 @@ public final class SiteLossPredictor {
     }
 
     /**
-     * Predicts the loss of a site, which need not have a member of the group. A pure function. For a Redis Cluster shard it takes time in
-     * proportion to the number of groups in the fleet.
+     * Predicts the loss of a site, which need not have a member of the group. A pure function. For a Redis Cluster
+     * shard it takes time in proportion to the number of groups in the fleet.
      */
     public static SiteLossForecast predict(GroupSnapshot snapshot, MasterPlacement masters, String site) {
         Group group = snapshot.group();
@@ -254,7 +254,10 @@ public final class SiteLossPredictor {
                         new Remedy("Wait until the replicas have caught up.", ""));
     }
 
-    /** The replicas that may win, the likeliest first. Among equally preferred ones, the positions at the time of the loss decide. */
+    /**
+     * The replicas that may win, the likeliest first. Among equally preferred ones, the positions at the time of the
+     * loss decide.
+     */
     private List<Member> rank(List<ReceivedReport> eligible) {
         boolean catchesUp =
                 !group.protocol().streamed() && group.policy().promotion().catchUpTimeoutMillis() > 0;
@@ -356,7 +359,10 @@ public final class SiteLossPredictor {
                         Remedy.NONE);
     }
 
-    /** Null unless the group is a shard whose cluster would lose its majority of primaries for good. All its shards then reject writes. */
+    /**
+     * Null unless the group is a shard whose cluster would lose its majority of primaries for good. All its shards then
+     * reject writes.
+     */
     private @Nullable SiteLossForecast checkShardMajority() {
         if (RedisClusterSnapshot.statusOf(primary) == null) {
             return null;

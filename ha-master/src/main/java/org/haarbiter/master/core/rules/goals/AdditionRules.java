@@ -17,11 +17,12 @@ import org.haarbiter.master.core.state.MembershipStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Adds an empty server to an adopted group. It stays fenced and out of sync while its agent changes its settings, and while
- * {@code Rule.MEMBER_REBUILD} or {@code Rule.MEMBER_RESYNC} copies the data; then {@code Rule.MEMBER_JOINS} makes it a replica. Unlike an
- * adoption this involves no other member, so it continues after a failover. Stateless.
+ * Adds an empty server to an adopted group. It stays fenced and out of sync while its agent changes its settings, and
+ * while {@code Rule.MEMBER_REBUILD} or {@code Rule.MEMBER_RESYNC} copies the data; then {@code Rule.MEMBER_JOINS} makes
+ * it a replica. Unlike an adoption this involves no other member, so it continues after a failover. Stateless.
  *
- * <p><b>The invariant:</b> a new server replicates only once it has the group's data, and its own data is erased only on an operator's command.
+ * <p><b>The invariant:</b> a new server replicates only once it has the group's data, and its own data is erased only
+ * on an operator's command.
  */
 public final class AdditionRules {
     private AdditionRules() {}
@@ -56,7 +57,10 @@ public final class AdditionRules {
         return new Verdict.Skip("no empty server is waiting to be added");
     }
 
-    /** True if a server outside the group is empty, and needs the group's data or settings. A server with those starts read-only. */
+    /**
+     * True if a server outside the group is empty, and needs the group's data or settings. A server with those starts
+     * read-only.
+     */
     public static boolean isEmptyServer(Group group, ReceivedReport server, ReceivedReport primary) {
         MemberReport report = server.report();
         return report.protocol() == group.protocol()
@@ -73,7 +77,10 @@ public final class AdditionRules {
                                 && !server.received().covers(primary.received())));
     }
 
-    /** True if a server that has never been a replica of the group has data, and its position does not show that it is the group's. */
+    /**
+     * True if a server that has never been a replica of the group has data, and its position does not show that it is
+     * the group's.
+     */
     public static boolean hasForeignData(Group group, ReceivedReport server, ReceivedReport primary) {
         MemberReport report = server.report();
         Member member = group.members().get(report.member());
@@ -100,7 +107,9 @@ public final class AdditionRules {
                         && server.received().intersect(primary.received()).isEmpty());
     }
 
-    /** True if only an operator may erase the member, because its position does not show that its data is the group's. */
+    /**
+     * True if only an operator may erase the member, because its position does not show that its data is the group's.
+     */
     public static boolean mayHaveOwnData(Group group, Member member, ReceivedReport server, ReceivedReport primary) {
         return hasForeignData(group, server, primary)
                 || (member.addition() == null && server.data().isValid() && hasDataWithoutGtids(server, primary));

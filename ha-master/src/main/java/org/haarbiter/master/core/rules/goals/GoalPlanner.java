@@ -321,8 +321,9 @@ public final class GoalPlanner {
     }
 
     /**
-     * See {@link RoleGoal.Replica#needed}. An applier is started only once the running replicas have had their chance to stand in, or if commits
-     * have stopped waiting because none could. A backup replica or a delayed one could not join the sync set.
+     * See {@link RoleGoal.Replica#needed}. An applier is started only once the running replicas have had their chance
+     * to stand in, or if commits have stopped waiting because none could. A backup replica or a delayed one could not
+     * join the sync set.
      */
     private static NeededThreads neededThreads(
             Group group, ReceivedReport replica, ReceivedReport primary, RuleSettings settings) {
@@ -346,8 +347,8 @@ public final class GoalPlanner {
     }
 
     /**
-     * See {@link RoleGoal.Replica#barrier}. The primary's last position is not enough: it may be older than the member's last ack, or
-     * omit a commit that is still waiting. Model rule: {@code COMPLETE_AT_BARRIER}.
+     * See {@link RoleGoal.Replica#barrier}. The primary's last position is not enough: it may be older than the
+     * member's last ack, or omit a commit that is still waiting. Model rule: {@code COMPLETE_AT_BARRIER}.
      */
     private static @Nullable String barrier(ReceivedReport member, ReceivedReport primary, long term) {
         if (!member.needsBarrier() || primary.report().acceptedTerm() != term) {
@@ -358,7 +359,10 @@ public final class GoalPlanner {
         return barrier == null ? null : barrier.toString();
     }
 
-    /** True if the member must send acks in any group, because a restart may have lost writes that it could not fetch otherwise. */
+    /**
+     * True if the member must send acks in any group, because a restart may have lost writes that it could not fetch
+     * otherwise.
+     */
     private static boolean mayRefetchOwnWrites(Group group, ReceivedReport lastReport) {
         return group.protocol().refetchesOwnWritesWithAcks()
                 && lastReport.report().data().unconfirmedStart();
@@ -372,8 +376,9 @@ public final class GoalPlanner {
     }
 
     /**
-     * The position beyond which a member's transactions are saved before its rebuild. It excludes reused GTIDs while the member's logs have
-     * them. A rebuilt server's logs start after the fork, and its agent needs the full position to see that the rebuild is complete.
+     * The position beyond which a member's transactions are saved before its rebuild. It excludes reused GTIDs while
+     * the member's logs have them. A rebuilt server's logs start after the fork, and its agent needs the full position
+     * to see that the rebuild is complete.
      */
     private static String rebuildPosition(Group group, ReceivedReport lastReport, ReceivedReport primary) {
         if (hasNothingToSave(group, lastReport, primary)) {
@@ -386,8 +391,9 @@ public final class GoalPlanner {
     }
 
     /**
-     * True for a new SQL member that is empty, or has an earlier copy with commits that a lossless failover has discarded. Its binary log lacks
-     * those, so it could not export them. The same holds for a server whose erasure is confirmed, and whose own transactions are purged.
+     * True for a new SQL member that is empty, or has an earlier copy with commits that a lossless failover has
+     * discarded. Its binary log lacks those, so it could not export them. The same holds for a server whose erasure is
+     * confirmed, and whose own transactions are purged.
      */
     private static boolean hasNothingToSave(Group group, ReceivedReport lastReport, ReceivedReport primary) {
         Member member = group.member(lastReport.report().member());
@@ -542,7 +548,9 @@ public final class GoalPlanner {
                         snapshot.settings());
     }
 
-    /** The number of sync replicas, except the named one, that are receiving from the primary and are nearly caught up. */
+    /**
+     * The number of sync replicas, except the named one, that are receiving from the primary and are nearly caught up.
+     */
     private static int caughtUpReplicas(
             Group group,
             String excluded,
@@ -668,8 +676,8 @@ public final class GoalPlanner {
     }
 
     /**
-     * What to tell an agent that has not reached its server; null for nothing. Only an out-of-sync MySQL member needs to know anything
-     * before its server starts.
+     * What to tell an agent that has not reached its server; null for nothing. Only an out-of-sync MySQL member needs
+     * to know anything before its server starts.
      */
     public static @Nullable Goal advisoryGoal(
             ClusterState state, Group group, String memberName, Map<String, ReceivedReport> reports, long term) {
@@ -687,8 +695,8 @@ public final class GoalPlanner {
     }
 
     /**
-     * Tells a fenced member whose server is down to which position it truncates its binary log, or that it keeps the log. With neither, its
-     * start waits.
+     * Tells a fenced member whose server is down to which position it truncates its binary log, or that it keeps the
+     * log. With neither, its start waits.
      */
     private static Goal withTruncation(
             Goal goal, ClusterState state, Group group, String memberName, Map<String, ReceivedReport> reports) {

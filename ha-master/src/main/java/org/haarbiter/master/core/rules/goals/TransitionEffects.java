@@ -34,7 +34,10 @@ public final class TransitionEffects {
         return transition != null && transition.stage() == Transition.Stage.DETACHING;
     }
 
-    /** True if an operator has released the group, and no agent knows of a later adoption that a restored log would be missing. */
+    /**
+     * True if an operator has released the group, and no agent knows of a later adoption that a restored log would be
+     * missing.
+     */
     public static boolean isReleased(GroupSnapshot snapshot) {
         Transition transition = snapshot.state().transitions().get(snapshot.name());
         return transition != null && transition.purpose() == Purpose.RELEASE && !wasAdoptedSince(snapshot);
@@ -48,8 +51,8 @@ public final class TransitionEffects {
     }
 
     /**
-     * True if a former primary must not replicate before an adoption has restarted it. It may not log what it replicates, and the gap in
-     * its binary log would break the replicas that use it as their source later.
+     * True if a former primary must not replicate before an adoption has restarted it. It may not log what it
+     * replicates, and the gap in its binary log would break the replicas that use it as their source later.
      */
     public static boolean mustRestartFirst(GroupSnapshot snapshot, MemberReport member) {
         Transition transition = snapshot.state().runningTransition(snapshot.name());
@@ -63,8 +66,8 @@ public final class TransitionEffects {
     }
 
     /**
-     * True if every replica must get all transactions from the drained primary, because a release has restored the candidate's original
-     * settings, with which it may not log what it replicates.
+     * True if every replica must get all transactions from the drained primary, because a release has restored the
+     * candidate's original settings, with which it may not log what it replicates.
      */
     public static boolean drainsToAllReplicas(GroupSnapshot snapshot, String candidate) {
         Transition transition = snapshot.state().runningTransition(snapshot.name());
@@ -76,7 +79,10 @@ public final class TransitionEffects {
                                 && !report.report().checks().blockers().isEmpty()));
     }
 
-    /** For the plan of an adoption, a replica in another site than the primary also measures the round trip that commits will wait for. */
+    /**
+     * For the plan of an adoption, a replica in another site than the primary also measures the round trip that commits
+     * will wait for.
+     */
     private static PreparationTask previewTask(
             Purpose purpose, MemberReport member, Map<String, ReceivedReport> reports) {
         HostPort primaryAgent = null;

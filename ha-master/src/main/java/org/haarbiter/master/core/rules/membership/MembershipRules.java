@@ -83,8 +83,8 @@ public final class MembershipRules {
     }
 
     /**
-     * Marks a replica of the sync set as out of sync if it {@linkplain #isLost is lost} and the primary has long had no connection from it. Every
-     * failover would otherwise need it. Model assumption: {@code LOST_STAYS_AWAY}.
+     * Marks a replica of the sync set as out of sync if it {@linkplain #isLost is lost} and the primary has long had no
+     * connection from it. Every failover would otherwise need it. Model assumption: {@code LOST_STAYS_AWAY}.
      */
     private static @Nullable Fire checkLost(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
@@ -108,8 +108,8 @@ public final class MembershipRules {
     }
 
     /**
-     * True if the member has not been known to run for twice the {@linkplain Leases#ackLeaseMillis ack lease}. Its server has then restarted
-     * without replication, or its agent has sealed it, unless both are frozen.
+     * True if the member has not been known to run for twice the {@linkplain Leases#ackLeaseMillis ack lease}. Its
+     * server has then restarted without replication, or its agent has sealed it, unless both are frozen.
      */
     private static boolean isLost(GroupSnapshot snapshot, String member) {
         ReceivedReport lastReport = snapshot.reportOf(member);
@@ -127,8 +127,8 @@ public final class MembershipRules {
 
     /**
      * Marks a replica as out of sync if it is not receiving and cannot catch up, for example because the primary purged
-     * transactions before the replica was probed. It will not attach again, so its position and its acks are final. It must be rebuilt, and
-     * an in-sync member is never rebuilt.
+     * transactions before the replica was probed. It will not attach again, so its position and its acks are final. It
+     * must be rebuilt, and an in-sync member is never rebuilt.
      */
     private static @Nullable Fire checkCannotCatchUp(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
@@ -164,9 +164,9 @@ public final class MembershipRules {
     }
 
     /**
-     * The minimum position with which a running replica whose position is final may be marked out of sync: empty if none is needed, and null if
-     * the replica must still count. The last one may leave although only the primary has its writes, because it could not be rebuilt otherwise.
-     * Model rule: {@code REMOVAL_LOGS_POSITION}.
+     * The minimum position with which a running replica whose position is final may be marked out of sync: empty if
+     * none is needed, and null if the replica must still count. The last one may leave although only the primary has
+     * its writes, because it could not be rebuilt otherwise. Model rule: {@code REMOVAL_LOGS_POSITION}.
      */
     private static @Nullable String positionToLeave(GroupSnapshot snapshot, ReceivedReport lastReport) {
         Group group = snapshot.adopted();

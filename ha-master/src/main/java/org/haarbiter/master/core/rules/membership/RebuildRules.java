@@ -35,11 +35,14 @@ import org.haarbiter.master.core.state.policy.RebuildPolicy;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The rules that start and stop automatic rebuilds of MySQL and MariaDB members. They never block, because a member that
- * waits for its rebuild must not delay anything else. Stateless.
+ * The rules that start and stop automatic rebuilds of MySQL and MariaDB members. They never block, because a member
+ * that waits for its rebuild must not delay anything else. Stateless.
  */
 public final class RebuildRules {
-    /** After this many heartbeat timeouts without a transfer, an attempt has failed. A server's restart is part of the transfer. */
+    /**
+     * After this many heartbeat timeouts without a transfer, an attempt has failed. A server's restart is part of the
+     * transfer.
+     */
     private static final int STALL_TIMEOUTS = 10;
 
     /** A clone of a replica with more lag may be behind purged logs again. */
@@ -60,7 +63,8 @@ public final class RebuildRules {
     /**
      * {@code Rule.MEMBER_REBUILD}.
      *
-     * @param isBlocked tests whether an earlier rule blocks a group. That group would keep a slot from the others without using it
+     * @param isBlocked tests whether an earlier rule blocks a group. That group would keep a slot from the others
+     *     without using it
      */
     public static Verdict checkStart(GroupSnapshot snapshot, Predicate<GroupSnapshot> isBlocked) {
         Verdict verdict = checkGroup(snapshot);
@@ -150,8 +154,8 @@ public final class RebuildRules {
     }
 
     /**
-     * Why only an operator may erase this out-of-sync member; null if the leader may. A lossless failover has proved that the
-     * primary has every acknowledged write, so errant transactions are commits that no client saw succeed.
+     * Why only an operator may erase this out-of-sync member; null if the leader may. A lossless failover has proved
+     * that the primary has every acknowledged write, so errant transactions are commits that no client saw succeed.
      */
     public static @Nullable String operatorReason(GroupSnapshot snapshot, Member member) {
         Group group = snapshot.adopted();
@@ -299,7 +303,10 @@ public final class RebuildRules {
         return snapshot.rejoinBackoffReason(member.name());
     }
 
-    /** The possible donors, best first: not the one that has just failed, in the member's site, and replicas before the primary. */
+    /**
+     * The possible donors, best first: not the one that has just failed, in the member's site, and replicas before the
+     * primary.
+     */
     private static List<Member> donors(GroupSnapshot snapshot, Member member) {
         Group group = snapshot.adopted();
         AutoRebuild last = member.autoRebuild();
@@ -339,8 +346,8 @@ public final class RebuildRules {
     }
 
     /**
-     * True if commits need this replica's acks, and {@code Rule.SYNC_REPLICAS_LOST} would lower the required acks if the load of a
-     * transfer stalled them. The locks of a transfer do not stop acks, which the receiver thread sends.
+     * True if commits need this replica's acks, and {@code Rule.SYNC_REPLICAS_LOST} would lower the required acks if
+     * the load of a transfer stalled them. The locks of a transfer do not stop acks, which the receiver thread sends.
      */
     private static boolean wouldRiskAcks(GroupSnapshot snapshot, Member replica) {
         Group group = snapshot.adopted();
@@ -373,8 +380,8 @@ public final class RebuildRules {
     }
 
     /**
-     * The number of slots without a known transfer that {@code Rule.LOG_OUTDATED} keeps from being released. They are not counted instead,
-     * because nothing may be logged for a group whose log may be outdated.
+     * The number of slots without a known transfer that {@code Rule.LOG_OUTDATED} keeps from being released. They are
+     * not counted instead, because nothing may be logged for a group whose log may be outdated.
      */
     private static int abandonedSlots(GroupSnapshot snapshot) {
         if (snapshot.nowNanos() - snapshot.leadership().leaderSinceNanos() < stallNanos(snapshot)) {

@@ -19,10 +19,11 @@ import org.haarbiter.master.core.state.PolicyEntries.SyncReplicasChanged;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code Rule.UPDATE_SYNC_REPLICAS}: moves a steady group's sync set towards the choice of {@link SyncSetPlanner}, one entry at a time. An instance
- * evaluates one snapshot.
+ * {@code Rule.UPDATE_SYNC_REPLICAS}: moves a steady group's sync set towards the choice of {@link SyncSetPlanner}, one
+ * entry at a time. An instance evaluates one snapshot.
  *
- * <p>Adding a replica is always safe, because a failover then needs one more seal. Removing one takes two entries, as {@link AckRole} explains.
+ * <p>Adding a replica is always safe, because a failover then needs one more seal. Removing one takes two entries, as
+ * {@link AckRole} explains.
  */
 public final class SyncSetRule {
     private final GroupSnapshot snapshot;
@@ -147,7 +148,10 @@ public final class SyncSetRule {
         return null;
     }
 
-    /** Why a running replica should not acknowledge; null if it should. {@link MembershipRules} removes the ones that do not run. */
+    /**
+     * Why a running replica should not acknowledge; null if it should. {@link MembershipRules} removes the ones that do
+     * not run.
+     */
     private @Nullable String fault(Member replica) {
         ReceivedReport lastReport = snapshot.runningReport(replica.name());
         if (lastReport == null || group.isOutOfService(replica.name())) {
@@ -223,7 +227,10 @@ public final class SyncSetRule {
                 && workingSyncReplicas().stream().noneMatch(this::isPreferred);
     }
 
-    /** True if waiting for a remote replica is pointless, or has taken too long. An unreachable agent alone does not stop the acks. */
+    /**
+     * True if waiting for a remote replica is pointless, or has taken too long. An unreachable agent alone does not
+     * stop the acks.
+     */
     private boolean areRemoteAcksLost() {
         boolean noneCanReturn = group.members().values().stream()
                 .filter(member -> group.isRemote(member) && SyncSetPlanner.isSuitable(snapshot, member))
@@ -236,7 +243,10 @@ public final class SyncSetRule {
         return SyncSetPlanner.isReady(snapshot, replica, primary);
     }
 
-    /** True if the replica's history is complete, and it has applied a position that the primary had after it began to receive. */
+    /**
+     * True if the replica's history is complete, and it has applied a position that the primary had after it began to
+     * receive.
+     */
     private boolean hasApplied(Member replica) {
         ReceivedReport lastReport = snapshot.reportOf(replica.name());
         return lastReport != null

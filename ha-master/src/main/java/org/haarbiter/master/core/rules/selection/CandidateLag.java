@@ -9,7 +9,10 @@ public final class CandidateLag {
     /** A switchover candidate with at most this lag, in ms, catches up within the drain timeout. */
     public static final long MAX_LAG_MILLIS = 1_000;
 
-    /** How long a replica must have gained nothing before a switchover to it is rejected, in ms. A shorter time may be noise. */
+    /**
+     * How long a replica must have gained nothing before a switchover to it is rejected, in ms. A shorter time may be
+     * noise.
+     */
     private static final long REJECTION_MILLIS = 2_000;
 
     private CandidateLag() {}
@@ -24,7 +27,10 @@ public final class CandidateLag {
         return isLagging(replica) && replica.backlog().hasNotGainedFor(REJECTION_MILLIS, snapshot.nowNanos());
     }
 
-    /** How long a switchover to this replica is expected to wait, in ms; 0 unless the replica is lagging and measured to gain. */
+    /**
+     * How long a switchover to this replica is expected to wait, in ms; 0 unless the replica is lagging and measured to
+     * gain.
+     */
     public static long expectedWaitMillis(GroupSnapshot snapshot, ReceivedReport replica) {
         long millis = replica.backlog().catchUpMillis();
         return isLagging(replica) && !staysBehind(snapshot, replica) && millis <= ApplyBacklog.MAX_CATCH_UP_MILLIS

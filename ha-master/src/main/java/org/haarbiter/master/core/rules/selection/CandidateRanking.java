@@ -25,14 +25,17 @@ public final class CandidateRanking {
     /**
      * The best of the given eligible members. Members outside evacuated sites come first, then members that are not
      * marked to be promoted last. Next comes the oldest server version, because an older server cannot replicate from a
-     * newer one. Then come members without errant transactions, and then the member that has applied the most, so that it becomes writable soonest. The site policy, the
-     * promotion priority, the old primary's virtual IPs, its site and the name break ties, in this order.
+     * newer one. Then come members without errant transactions, and then the member that has applied the most, so that
+     * it becomes writable soonest. The site policy, the promotion priority, the old primary's virtual IPs, its site and
+     * the name break ties, in this order.
      */
     public static ReceivedReport best(GroupSnapshot snapshot, List<ReceivedReport> all) {
         return mostApplied(snapshot, shortlist(snapshot, all));
     }
 
-    /** Like {@link #best}, but the site policy and the priority outrank the position. The result may have to catch up. */
+    /**
+     * Like {@link #best}, but the site policy and the priority outrank the position. The result may have to catch up.
+     */
     public static ReceivedReport preferred(GroupSnapshot snapshot, List<ReceivedReport> all) {
         List<ReceivedReport> candidates = shortlist(snapshot, all);
         Comparator<ReceivedReport> order = byPreference(snapshot);
@@ -111,7 +114,10 @@ public final class CandidateRanking {
         return clean.isEmpty() ? oldest : clean;
     }
 
-    /** True if the member has errant transactions that a client wrote directly on a replica. Promoting it would spread them. */
+    /**
+     * True if the member has errant transactions that a client wrote directly on a replica. Promoting it would spread
+     * them.
+     */
     private static boolean hasLocalWrites(GroupSnapshot snapshot, ReceivedReport lastReport) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());

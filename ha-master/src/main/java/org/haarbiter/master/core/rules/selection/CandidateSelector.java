@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Selects the primary in a failover. The first of the {@link #STEPS} that returns a verdict decides. Stateless.
  *
- * <p>With required acks, the selection keeps the invariant that {@link LosslessProof} states. Any other selection first waits until the old
- * primary is fenced.
+ * <p>With required acks, the selection keeps the invariant that {@link LosslessProof} states. Any other selection first
+ * waits until the old primary is fenced.
  */
 public final class CandidateSelector {
     private static final List<Step> STEPS = List.of(
@@ -132,8 +132,9 @@ public final class CandidateSelector {
     }
 
     /**
-     * Keeps a failed candidate from being selected again before the last writer, which could replace it, is sealed. A MariaDB server with
-     * waiting commits is sealed only after some time without a candidate, so the two would otherwise wait for each other forever.
+     * Keeps a failed candidate from being selected again before the last writer, which could replace it, is sealed. A
+     * MariaDB server with waiting commits is sealed only after some time without a candidate, so the two would
+     * otherwise wait for each other forever.
      */
     private static @Nullable Verdict awaitLastWriter(Selection selection) {
         GroupSnapshot snapshot = selection.snapshot();
@@ -162,9 +163,10 @@ public final class CandidateSelector {
     }
 
     /**
-     * Prefers the last writer to candidates that cannot write yet, with the proofs of the later steps. Sealed replicas keep applying meanwhile,
-     * whereas selecting one costs that member an epoch and often a restart. An unreachable member is awaited for only one lease: another failure
-     * could undo the lossless proof before it is logged, and only a promotion disconnects the readers that block an applier.
+     * Prefers the last writer to candidates that cannot write yet, with the proofs of the later steps. Sealed replicas
+     * keep applying meanwhile, whereas selecting one costs that member an epoch and often a restart. An unreachable
+     * member is awaited for only one lease: another failure could undo the lossless proof before it is logged, and only
+     * a promotion disconnects the readers that block an applier.
      */
     private static @Nullable Verdict preferLastWriter(Selection selection) {
         GroupSnapshot snapshot = selection.snapshot();

@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Lets preferred replicas catch up from the most advanced one during a failover. A catch-up starts only once the
- * donor's position is proved to satisfy the group's durability, and selects only a sealed member that has this position.
- * A preference can therefore cost time, but no data. Stateless.
+ * donor's position is proved to satisfy the group's durability, and selects only a sealed member that has this
+ * position. A preference can therefore cost time, but no data. Stateless.
  */
 public final class FailoverCatchUp {
 
@@ -172,7 +172,10 @@ public final class FailoverCatchUp {
                 : null;
     }
 
-    /** A donor among members that may not be promoted; preferably the current one. It must not spread errant transactions. */
+    /**
+     * A donor among members that may not be promoted; preferably the current one. It must not spread errant
+     * transactions.
+     */
     private static @Nullable ReceivedReport ineligibleDonor(
             GroupSnapshot snapshot, List<ReceivedReport> proved, Phase.@Nullable CatchUp previous) {
         Group group = snapshot.adopted();

@@ -225,9 +225,9 @@ final class FullRestartRecovery {
     }
 
     /**
-     * A replica with a higher offset than a candidate that kept running beyond the lag limit; otherwise null. Such a candidate lost
-     * nothing in a restart, but may have been disconnected for any length of time. Offsets are compared as numbers, because a full
-     * resync hides which earlier replication IDs a history continues.
+     * A replica with a higher offset than a candidate that kept running beyond the lag limit; otherwise null. Such a
+     * candidate lost nothing in a restart, but may have been disconnected for any length of time. Offsets are compared
+     * as numbers, because a full resync hides which earlier replication IDs a history continues.
      */
     private static @Nullable ReceivedReport aheadOfLaggingCandidate(
             GroupSnapshot snapshot, ReceivedReport candidate, List<ReceivedReport> replicas) {

@@ -18,10 +18,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * Finds the members that have every acknowledged write, and explains when that cannot be proved.
  *
- * <p><b>The invariant:</b> every acknowledged write is on W of the R replicas of the sync set, or within the logged minimum position, where W is
- * the logged number of required acks. So among any R - W + 1 of them that are sealed, the most advanced one has every acknowledged write if it has
- * the minimum position, and the old primary can no longer collect its acks. Every entry that changes R, W or the primary must keep it.
- * A replica holds the write in its page cache, so it counts only while its agent reports that its data is complete.
+ * <p><b>The invariant:</b> every acknowledged write is on W of the R replicas of the sync set, or within the logged
+ * minimum position, where W is the logged number of required acks. So among any R - W + 1 of them that are sealed, the
+ * most advanced one has every acknowledged write if it has the minimum position, and the old primary can no longer
+ * collect its acks. Every entry that changes R, W or the primary must keep it. A replica holds the write in its page
+ * cache, so it counts only while its agent reports that its data is complete.
  * {@code integration-tests/models/lossless.m} is a model of that.
  */
 public final class LosslessProof {
@@ -65,8 +66,9 @@ public final class LosslessProof {
     }
 
     /**
-     * A member that does not count as a replica, yet has or had more of the primary's own writes than every sealed replica; null if there is
-     * none. It may have replicated under an outdated goal, for too short a time to be noticed by {@link UnmanagedAcksRule}.
+     * A member that does not count as a replica, yet has or had more of the primary's own writes than every sealed
+     * replica; null if there is none. It may have replicated under an outdated goal, for too short a time to be noticed
+     * by {@link UnmanagedAcksRule}.
      */
     private static @Nullable String outOfSyncAndAhead(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
@@ -107,9 +109,9 @@ public final class LosslessProof {
     }
 
     /**
-     * True if the primary's own report proves that it has every write that it acknowledged. A restarted server may have been restored from
-     * a snapshot, which neither its agent nor a restarted master can detect. So if commits waited for replicas, these must prove it.
-     * Model rule: {@code RESTARTED_NEEDS_PROOF}.
+     * True if the primary's own report proves that it has every write that it acknowledged. A restarted server may have
+     * been restored from a snapshot, which neither its agent nor a restarted master can detect. So if commits waited
+     * for replicas, these must prove it. Model rule: {@code RESTARTED_NEEDS_PROOF}.
      */
     private static boolean trustsOwnHistory(GroupSnapshot snapshot, ReceivedReport primary) {
         boolean needsOthers =
@@ -215,7 +217,8 @@ public final class LosslessProof {
     /**
      * Once every member is back and sealed, the members that have all their transactions and all known acknowledged
      * writes, whether eligible or not. Without a lossless proof, an operator could not choose better. A member with a
-     * pending rebuild is ignored, because ordering the rebuild discarded its data. So is an absent member, if {@link #primaryAndQuorumAreBack}.
+     * pending rebuild is ignored, because ordering the rebuild discarded its data. So is an absent member, if
+     * {@link #primaryAndQuorumAreBack}.
      */
     static List<ReceivedReport> mostAdvancedOfAll(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
@@ -297,8 +300,9 @@ public final class LosslessProof {
     }
 
     /**
-     * True if the primary's disk can stand in for the relay logs that a power loss has cut short. It has every acknowledged write unless it
-     * was restored, and R - W + 1 replicas still reveal a restore from before their last flush. Model rule: {@code DOUBT_NEEDS_PRIMARY}.
+     * True if the primary's disk can stand in for the relay logs that a power loss has cut short. It has every
+     * acknowledged write unless it was restored, and R - W + 1 replicas still reveal a restore from before their last
+     * flush. Model rule: {@code DOUBT_NEEDS_PRIMARY}.
      */
     private static boolean primaryAndQuorumAreBack(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
@@ -325,7 +329,10 @@ public final class LosslessProof {
                 || primary.report().checks().unsafeSettings();
     }
 
-    /** An automatic rebuild is not an operator's decision to give the data up, so it counts only once the data is incomplete. */
+    /**
+     * An automatic rebuild is not an operator's decision to give the data up, so it counts only once the data is
+     * incomplete.
+     */
     private static boolean isDiscarded(GroupSnapshot snapshot, Member member) {
         ReceivedReport lastReport = snapshot.reportOf(member.name());
         return member.autoRebuild() == null

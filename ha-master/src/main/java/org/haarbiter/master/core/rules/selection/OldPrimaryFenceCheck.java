@@ -42,8 +42,9 @@ final class OldPrimaryFenceCheck {
     }
 
     /**
-     * Keeps a failover that can lose writes from replacing an unreachable primary that may only be paused; null once it has had its time.
-     * The failover itself starts earlier, because that ends the peer lease, and with it the growth of the replicas' lag.
+     * Keeps a failover that can lose writes from replacing an unreachable primary that may only be paused; null once it
+     * has had its time. The failover itself starts earlier, because that ends the peer lease, and with it the growth of
+     * the replicas' lag.
      */
     static @Nullable Verdict awaitReturn(GroupSnapshot snapshot, Phase.Sealing sealing) {
         String primary = snapshot.adopted().primary();

@@ -131,7 +131,10 @@ final class PositionComparison {
         return latest.isEmpty() ? onCurrentHistory : latest;
     }
 
-    /** True if the restarted primary has less than its append-only file should have kept, so that its own estimate of the loss is wrong. */
+    /**
+     * True if the restarted primary has less than its append-only file should have kept, so that its own estimate of
+     * the loss is wrong.
+     */
     static boolean wasRolledBack(Group group, ReceivedReport oldPrimary, List<ReceivedReport> sealed) {
         return (oldPrimary.data().lostAppliedTransactions()
                         && (oldPrimary.hasPriorPosition()

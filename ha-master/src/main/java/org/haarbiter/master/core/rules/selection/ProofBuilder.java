@@ -37,7 +37,10 @@ public final class ProofBuilder {
         return basis == Basis.OWN_HISTORY ? unlessRestored(snapshot, proof) : proof;
     }
 
-    /** The proof for the old primary, unless it may have been restored. Replicas for which no commit waits cannot rule that out. */
+    /**
+     * The proof for the old primary, unless it may have been restored. Replicas for which no commit waits cannot rule
+     * that out.
+     */
     private static Proof unlessRestored(GroupSnapshot snapshot, Proof proof) {
         ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
         return primary != null
@@ -105,7 +108,10 @@ public final class ProofBuilder {
                                 && !group.protocol().streamed()));
     }
 
-    /** The proof for a candidate that may lack the latest writes. With bounded durability, it must be within the lag limits. */
+    /**
+     * The proof for a candidate that may lack the latest writes. With bounded durability, it must be within the lag
+     * limits.
+     */
     static Proof lagging(GroupSnapshot snapshot, Basis basis, ReceivedReport candidate, String explanation) {
         Policy policy = snapshot.adopted().policy();
         boolean bounded =

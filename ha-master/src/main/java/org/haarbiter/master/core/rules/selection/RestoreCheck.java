@@ -9,7 +9,10 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.jspecify.annotations.Nullable;
 
-/** Decides whether a restarted member may have been restored from a snapshot, which its own agent cannot detect. Stateless. */
+/**
+ * Decides whether a restarted member may have been restored from a snapshot, which its own agent cannot detect.
+ * Stateless.
+ */
 final class RestoreCheck {
     /** Servers that were restarted together are expected to return within this time of each other. */
     static final long RESTART_WINDOW_NANOS = Nanos.ofMillis(10_000);
@@ -61,7 +64,10 @@ final class RestoreCheck {
         return !allReplicas && (returned.isEmpty() || snapshot.phaseNanos() < RestoreCheck.RESTART_WINDOW_NANOS);
     }
 
-    /** True if the member has or may have lost transactions that it had applied, and a member that may still have them has not reported. */
+    /**
+     * True if the member has or may have lost transactions that it had applied, and a member that may still have them
+     * has not reported.
+     */
     static boolean isUnconfirmedAfterLoss(GroupSnapshot snapshot, ReceivedReport lastReport) {
         if (RestoreCheck.awaitsComparison(snapshot, lastReport)) {
             return true;

@@ -70,7 +70,10 @@ final class SelectionByAcks {
                         || snapshot.positions().isRecent(donor.applied(), primary, snapshot.settings()));
     }
 
-    /** The replicas that have every acknowledged write, whether eligible or not. Model rules: {@code MOST_ADVANCED}, {@code MIN_POSITION}. */
+    /**
+     * The replicas that have every acknowledged write, whether eligible or not. Model rules: {@code MOST_ADVANCED},
+     * {@code MIN_POSITION}.
+     */
     private static List<ReceivedReport> proved(Selection selection) {
         if (LosslessProof.proofGap(selection.snapshot(), selection.sealed()) != null) {
             return List.of();
@@ -85,7 +88,10 @@ final class SelectionByAcks {
                 .toList();
     }
 
-    /** The minimum position and the {@linkplain Group#waitingPosition waiting position}, unless the primary is back without the latter. */
+    /**
+     * The minimum position and the {@linkplain Group#waitingPosition waiting position}, unless the primary is back
+     * without the latter.
+     */
     private static Position requiredPosition(Selection selection) {
         Group group = selection.group();
         Position waiting = group.protocol().parse(group.waitingPosition());

@@ -19,7 +19,10 @@ import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.master.core.state.policy.Durability;
 import org.jspecify.annotations.Nullable;
 
-/** The steps of {@link CandidateSelector} for a group without required acks, and after an operator has accepted data loss. Stateless. */
+/**
+ * The steps of {@link CandidateSelector} for a group without required acks, and after an operator has accepted data
+ * loss. Stateless.
+ */
 final class SelectionByPosition {
     /** What a replica's data must satisfy, unless an operator has accepted data loss. */
     private static final List<Requirement> REQUIREMENTS = List.of(
@@ -45,8 +48,8 @@ final class SelectionByPosition {
     private SelectionByPosition() {}
 
     /**
-     * Calls the failover off if the old primary was only paused: the same process responds again, and has every write that it
-     * acknowledged. After a failure during another switch, it is kept only if no replica has all of them.
+     * Calls the failover off if the old primary was only paused: the same process responds again, and has every write
+     * that it acknowledged. After a failure during another switch, it is kept only if no replica has all of them.
      */
     static @Nullable Verdict resumedPrimary(Selection selection) {
         GroupSnapshot snapshot = selection.snapshot();
@@ -99,7 +102,10 @@ final class SelectionByPosition {
                                 selection.snapshot(), replica.received(), List.of(primary)));
     }
 
-    /** Redis remembers only two histories, so after repeated fences a replica's position may be unrelated to its primary's. */
+    /**
+     * Redis remembers only two histories, so after repeated fences a replica's position may be unrelated to its
+     * primary's.
+     */
     private static boolean isAhead(GroupSnapshot snapshot, ReceivedReport replica, ReceivedReport primary) {
         return !PositionComparison.coversAll(snapshot, primary.received(), List.of(replica))
                 && (!snapshot.adopted().protocol().resyncsAutomatically()
@@ -235,7 +241,10 @@ final class SelectionByPosition {
                         "most advanced replica, which may be missing the last writes; " + fenceProof);
     }
 
-    /** The old primary, if it is back. With no other member left, its history is the newest available, even if a restart has truncated it. */
+    /**
+     * The old primary, if it is back. With no other member left, its history is the newest available, even if a restart
+     * has truncated it.
+     */
     static @Nullable Verdict oldPrimary(Selection selection) {
         GroupSnapshot snapshot = selection.snapshot();
         ReceivedReport oldPrimary = returnedPrimary(selection);

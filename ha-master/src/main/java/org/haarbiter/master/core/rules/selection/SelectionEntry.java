@@ -86,7 +86,10 @@ public final class SelectionEntry {
                 .toList();
     }
 
-    /** Corrects which members are compatible with a candidate. One that was catching up may have more than it has reported. */
+    /**
+     * Corrects which members are compatible with a candidate. One that was catching up may have more than it has
+     * reported.
+     */
     private static void updateCompatible(
             Group group, Phase.CatchUp catchUp, Position candidate, SortedSet<String> compatible) {
         if (candidate.covers(group.protocol().parse(catchUp.position()))) {

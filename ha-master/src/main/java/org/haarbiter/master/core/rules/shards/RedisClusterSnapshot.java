@@ -11,10 +11,12 @@ import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One shard together with the other adopted shards of its Redis Cluster, for the conditions of an election that concern them all.
+ * One shard together with the other adopted shards of its Redis Cluster, for the conditions of an election that concern
+ * them all.
  *
  * @param own the shard that needs an election
- * @param primaries the number of primaries that serve slots, adopted or not; 0 if no member of the shard has reported it
+ * @param primaries the number of primaries that serve slots, adopted or not; 0 if no member of the shard has reported
+ *     it
  * @param others the other shards
  */
 public record RedisClusterSnapshot(GroupSnapshot own, int primaries, List<GroupSnapshot> others) {
@@ -41,8 +43,8 @@ public record RedisClusterSnapshot(GroupSnapshot own, int primaries, List<GroupS
     }
 
     /**
-     * A shard's view of its cluster; null if unknown. The running primary's comes first. Otherwise a compromised replica could claim to be
-     * in another Redis Cluster, whose elections would then depend on this shard.
+     * A shard's view of its cluster; null if unknown. The running primary's comes first. Otherwise a compromised
+     * replica could claim to be in another Redis Cluster, whose elections would then depend on this shard.
      */
     private static @Nullable ShardStatus viewOf(GroupSnapshot shard) {
         ShardStatus primary = statusOf(shard.runningReport(shard.adopted().primary()));
@@ -60,8 +62,8 @@ public record RedisClusterSnapshot(GroupSnapshot own, int primaries, List<GroupS
     }
 
     /**
-     * Why the other primaries are too few to elect a replica of this shard; null if they may be enough. Primaries of shards that are not
-     * adopted are assumed to vote.
+     * Why the other primaries are too few to elect a replica of this shard; null if they may be enough. Primaries of
+     * shards that are not adopted are assumed to vote.
      *
      * @param cannotVote tests another shard. A shard in a drill never counts as a voter
      */
@@ -73,7 +75,10 @@ public record RedisClusterSnapshot(GroupSnapshot own, int primaries, List<GroupS
                         .count());
     }
 
-    /** Why the primaries would be no majority without the lost ones, which may include this shard's; null if they may be one. */
+    /**
+     * Why the primaries would be no majority without the lost ones, which may include this shard's; null if they may be
+     * one.
+     */
     @Nullable
     public String majorityBlockerWithout(Predicate<GroupSnapshot> isLost) {
         return majorityBlocker(

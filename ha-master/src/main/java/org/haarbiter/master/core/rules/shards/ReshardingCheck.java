@@ -13,9 +13,9 @@ import org.haarbiter.master.core.rules.verdict.Verdict.Block;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a failover from breaking a resharding. Only the two primaries know that a slot is open. A restarted one resumes the migration, but
- * after an election the moved keys cannot be read, and the target rejects all commands. So a primary that may have an open slot is replaced
- * no sooner than Redis Cluster alone would replace it. Stateless.
+ * Keeps a failover from breaking a resharding. Only the two primaries know that a slot is open. A restarted one resumes
+ * the migration, but after an election the moved keys cannot be read, and the target rejects all commands. So a primary
+ * that may have an open slot is replaced no sooner than Redis Cluster alone would replace it. Stateless.
  */
 final class ReshardingCheck {
     /**
@@ -27,7 +27,10 @@ final class ReshardingCheck {
     /** Limits the delay that a compromised member can cause. */
     private static final long MAX_NODE_TIMEOUT_MILLIS = 120_000;
 
-    /** A primary that has not reported within this many heartbeat timeouts has a problem of its own, which must not delay this shard. */
+    /**
+     * A primary that has not reported within this many heartbeat timeouts has a problem of its own, which must not
+     * delay this shard.
+     */
     private static final int MAX_REPORT_TIMEOUTS = 2;
 
     private ReshardingCheck() {}

@@ -33,7 +33,10 @@ public final class ShardElections {
 
     private ShardElections() {}
 
-    /** True if the report proves that the server accepts no writes. A server that is only loading may finish at any moment. */
+    /**
+     * True if the report proves that the server accepts no writes. A server that is only loading may finish at any
+     * moment.
+     */
     static boolean isDown(@Nullable ReceivedReport lastReport) {
         return lastReport != null && lastReport.report().state() == ServerState.DEAD;
     }
@@ -47,7 +50,10 @@ public final class ShardElections {
         return !snapshot.isInState(ServerState.RUNNING, snapshot.adopted().primary());
     }
 
-    /** The verdict that ends a switchover whose primary has exited, or whose election cannot start; null if it may continue. */
+    /**
+     * The verdict that ends a switchover whose primary has exited, or whose election cannot start; null if it may
+     * continue.
+     */
     static @Nullable Verdict endOfSwitchover(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         if (isPrimaryDown(snapshot)) {

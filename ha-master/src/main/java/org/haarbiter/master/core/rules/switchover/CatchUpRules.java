@@ -125,8 +125,9 @@ public final class CatchUpRules {
     }
 
     /**
-     * Why the switchover stops waiting for its candidate after the drain timeout; null if it continues. A preparation counts towards an evacuation's parallelism and
-     * suspends the rules that repair a steady group, so it yields as soon as either is needed.
+     * Why the switchover stops waiting for its candidate after the drain timeout; null if it continues. A preparation
+     * counts towards an evacuation's parallelism and suspends the rules that repair a steady group, so it yields as
+     * soon as either is needed.
      */
     private static @Nullable String endOfWaitReason(
             GroupSnapshot snapshot, Phase.Preparing preparing, ReceivedReport candidate) {

@@ -22,8 +22,8 @@ import org.haarbiter.master.core.state.Trigger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code Rule.SWITCHOVER_REQUESTED}. A member with a request of its own is no candidate, so the role never returns to a member for as long
- * as its reason lasts. A replica's request has no other effect. Stateless.
+ * {@code Rule.SWITCHOVER_REQUESTED}. A member with a request of its own is no candidate, so the role never returns to a
+ * member for as long as its reason lasts. A replica's request has no other effect. Stateless.
  */
 public final class RequestedSwitchoverRule {
     private RequestedSwitchoverRule() {}

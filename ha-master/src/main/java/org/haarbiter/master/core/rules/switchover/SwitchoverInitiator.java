@@ -125,7 +125,9 @@ public final class SwitchoverInitiator {
                                 + " while " + started.candidate() + " catches up");
     }
 
-    /** Like {@link #prepare}, for a primary that must give up its role, so that even a small chance is worth an attempt. */
+    /**
+     * Like {@link #prepare}, for a primary that must give up its role, so that even a small chance is worth an attempt.
+     */
     static CommandOutcome prepareIgnoringLag(
             GroupSnapshot snapshot, ReceivedReport candidate, String actor, String reason) {
         Group group = snapshot.adopted();

@@ -8,9 +8,10 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 /**
  * What an operator can do about a rule that blocks.
  *
- * @param text complete sentences; commands in them have group, member and {@code --reason ...}, so that they can be pasted. Empty if
- *     there is nothing to do
- * @param command the arguments of the {@code hactl} command in the remedy, as in {@link Problem#command}; empty if there is none
+ * @param text complete sentences; commands in them have group, member and {@code --reason ...}, so that they can be
+ *     pasted. Empty if there is nothing to do
+ * @param command the arguments of the {@code hactl} command in the remedy, as in {@link Problem#command}; empty if
+ *     there is none
  */
 public record Remedy(String text, String command) {
     /** There is nothing to do. */

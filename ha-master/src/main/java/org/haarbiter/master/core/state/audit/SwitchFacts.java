@@ -7,9 +7,11 @@ import org.haarbiter.common.model.Proof;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The typed part of an audit event that is a {@link SwitchStep} or a {@code ReportEntries.OutageRecorded}. Reports and metrics read it.
+ * The typed part of an audit event that is a {@link SwitchStep} or a {@code ReportEntries.OutageRecorded}. Reports and
+ * metrics read it.
  *
- * @param outage the outage that the step starts, continues or ends; null for any other step, including those of an adoption
+ * @param outage the outage that the step starts, continues or ends; null for any other step, including those of an
+ *     adoption
  * @param proof the proof of the selection that the step makes or completes; null for any other step
  * @param phaseMicros the duration of each phase so far as measured by the leader, in microseconds, by name
  */

@@ -11,7 +11,10 @@ package org.haarbiter.master.core.state.audit;
  * @param switchedAtMillis when the first switch started, by the wall clock of the leader at that time
  */
 public record WriteOutage(boolean switchover, boolean drill, Detection detection, long switchedAtMillis) {
-    /** The outage once another switch begins. If a switchover turns into a failover, its pause so far counts as detection. */
+    /**
+     * The outage once another switch begins. If a switchover turns into a failover, its pause so far counts as
+     * detection.
+     */
     public WriteOutage continuedAt(long timestampMillis) {
         return switchover
                 ? new WriteOutage(
@@ -28,8 +31,9 @@ public record WriteOutage(boolean switchover, boolean drill, Detection detection
     }
 
     /**
-     * The time from the start of the first switch until the given wall-clock time, in ms. No monotonic clock spans a leader change or a
-     * restart, so after a leader change the result is off by the difference between the two leaders' clocks.
+     * The time from the start of the first switch until the given wall-clock time, in ms. No monotonic clock spans a
+     * leader change or a restart, so after a leader change the result is off by the difference between the two leaders'
+     * clocks.
      */
     public long failoverMillis(long endedAtMillis) {
         return Math.max(0, endedAtMillis - switchedAtMillis);
@@ -40,7 +44,9 @@ public record WriteOutage(boolean switchover, boolean drill, Detection detection
         return detection.millis() + failoverMillis(endedAtMillis);
     }
 
-    /** True if the outage may have been longer: its start was not observed, or the wall clock went backwards meanwhile. */
+    /**
+     * True if the outage may have been longer: its start was not observed, or the wall clock went backwards meanwhile.
+     */
     public boolean isLowerBound(long endedAtMillis) {
         return detection.lowerBound() || endedAtMillis < switchedAtMillis;
     }

@@ -13,8 +13,8 @@ import java.util.TreeSet;
  * so that every master derives a group's DNS records from the log alone. Immutable.
  *
  * @param healthy the members that respond, accept clients and keep up with the primary
- * @param hosts for each clustered member, the hosts at which its nodes serve clients; for each member that is recorded by host name, the
- *     IP addresses that the name last resolved to. Other members serve at their own address
+ * @param hosts for each clustered member, the hosts at which its nodes serve clients; for each member that is recorded
+ *     by host name, the IP addresses that the name last resolved to. Other members serve at their own address
  */
 public record ServingMembers(SortedSet<String> healthy, SortedMap<String, SortedSet<String>> hosts) {
 

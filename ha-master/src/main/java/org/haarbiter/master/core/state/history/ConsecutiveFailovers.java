@@ -14,7 +14,8 @@ public record ConsecutiveFailovers(int count, long lastAtMillis, boolean suspect
     public static final ConsecutiveFailovers NONE = new ConsecutiveFailovers(0, 0, false);
 
     /**
-     * These failovers once an outage has ended. If the last of them began it, the new primary's time starts now, however slow its promotion was.
+     * These failovers once an outage has ended. If the last of them began it, the new primary's time starts now,
+     * however slow its promotion was.
      *
      * @param samePrimary true if the old primary continues, so that a suspicion has replaced no server
      */

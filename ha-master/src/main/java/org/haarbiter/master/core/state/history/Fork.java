@@ -6,12 +6,15 @@ import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 
 /**
- * Where the group's history continued without a MySQL or MariaDB member. The member may have later transactions of the old primary. That
- * server forgets them in a restore, on MariaDB also in a crash or a rebuild, and reuses their GTIDs if it is promoted again.
+ * Where the group's history continued without a MySQL or MariaDB member. The member may have later transactions of the
+ * old primary. That server forgets them in a restore, on MariaDB also in a crash or a rebuild, and reuses their GTIDs
+ * if it is promoted again.
  *
  * @param position what every primary since then has had when it was selected
- * @param writers the {@linkplain WriterHistory#writers servers} whose transactions the member may have beyond the position
- * @param reused true once a primary may have reused GTIDs beyond the position. They then no longer identify the member's data
+ * @param writers the {@linkplain WriterHistory#writers servers} whose transactions the member may have beyond the
+ *     position
+ * @param reused true once a primary may have reused GTIDs beyond the position. They then no longer identify the
+ *     member's data
  */
 public record Fork(String position, List<String> writers, boolean reused) {
     public Fork {
@@ -26,7 +29,9 @@ public record Fork(String position, List<String> writers, boolean reused) {
                 reused);
     }
 
-    /** This fork once a server has been selected to continue from the target position. An empty ID is an unknown server. */
+    /**
+     * This fork once a server has been selected to continue from the target position. An empty ID is an unknown server.
+     */
     Fork withCandidate(String writer, Position target, ReplicationProtocol kind) {
         Position shared = kind.parse(position);
         boolean wroteBefore = writer.isEmpty() || writers.contains("") || writers.contains(writer);

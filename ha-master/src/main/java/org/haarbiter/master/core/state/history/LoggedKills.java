@@ -8,7 +8,8 @@ import java.util.TreeMap;
 /**
  * Which kills of a group's servers the audit log has, so that each is logged once. Immutable.
  *
- * @param atMillis the {@linkplain org.haarbiter.common.model.report.ServerKill#atMillis time} of each agent's latest logged kill, by agent name
+ * @param atMillis the {@linkplain org.haarbiter.common.model.report.ServerKill#atMillis time} of each agent's latest
+ *     logged kill, by agent name
  */
 public record LoggedKills(SortedMap<String, Long> atMillis) {
     /** No kill is logged. */

@@ -6,8 +6,8 @@ import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.master.core.state.audit.AuditEvent;
 
 /**
- * The tokens of the newest decisions about a group, by which a leader recognizes the {@link EpochStamp}s that its own log issued.
- * Immutable.
+ * The tokens of the newest decisions about a group, by which a leader recognizes the {@link EpochStamp}s that its own
+ * log issued. Immutable.
  *
  * @param newest the number of the newest decision; 0 before the first
  * @param tokens the tokens of at most {@value #MAX_TOKENS} decisions, the newest last
@@ -24,8 +24,8 @@ public record Revisions(long newest, List<Long> tokens) {
     }
 
     /**
-     * Adds a decision. Its token combines the entry's index with the leader's wall clock, which serves as a nonce and is never ordered:
-     * two logs share a token only if both wrote the same index in the same millisecond.
+     * Adds a decision. Its token combines the entry's index with the leader's wall clock, which serves as a nonce and
+     * is never ordered: two logs share a token only if both wrote the same index in the same millisecond.
      */
     Revisions next(AuditEvent event) {
         List<Long> retained = new ArrayList<>(tokens.subList(tokens.size() < MAX_TOKENS ? 0 : 1, tokens.size()));

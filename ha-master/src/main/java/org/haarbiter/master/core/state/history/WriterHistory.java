@@ -18,7 +18,8 @@ import org.haarbiter.common.model.position.ReplicationProtocol;
  * @param writers the persistent IDs of the servers that may have accepted writes since the group was last known to be
  *     writable, in order. An empty ID means an unknown server; every transaction then counts as confirmed
  * @param lastWritable the member that was last known to be writable; empty if unknown
- * @param writableSinceMillis when its switch completed or the group was adopted, by a leader's wall clock; only for reports
+ * @param writableSinceMillis when its switch completed or the group was adopted, by a leader's wall clock; only for
+ *     reports
  * @param leaseEverGranted true if a member has been writable under a lease since the adoption. Until then the primary
  *     may be writable without a lease, and stays so when it becomes unreachable
  * @param leftBehind the members that a switch or the adoption has left behind, by name
@@ -92,7 +93,8 @@ public record WriterHistory(
     }
 
     /**
-     * Records a fork for each member that a switch leaves behind, and updates the earlier ones. Call before {@link #withCandidate}.
+     * Records a fork for each member that a switch leaves behind, and updates the earlier ones. Call before
+     * {@link #withCandidate}.
      *
      * @param rebuilding the members that may have cloned transactions of the latest writers since their fork
      * @param writer the candidate's server ID

@@ -10,7 +10,9 @@ public enum RebuildPolicy {
     /** The leader. */
     AUTOMATIC;
 
-    /** The policy of a group that has not chosen one. A Redis replica resynchronizes on its own without the arbiter too. */
+    /**
+     * The policy of a group that has not chosen one. A Redis replica resynchronizes on its own without the arbiter too.
+     */
     public static RebuildPolicy defaultFor(ReplicationProtocol kind) {
         return kind.resyncsAutomatically() ? AUTOMATIC : MANUAL;
     }
