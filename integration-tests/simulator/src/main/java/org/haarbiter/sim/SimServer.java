@@ -150,6 +150,9 @@ final class SimServer extends SimProcess {
     /** True if a commit may have completed without an ack since the agent has recorded the boundary. */
     private boolean boundaryOutdated;
 
+    /** How often the boundary still follows the completed commits. */
+    private int boundaryMovesDue;
+
     private boolean clientsConnected;
 
     private int starts;
@@ -1125,12 +1128,21 @@ final class SimServer extends SimProcess {
     }
 
     private void recordUnackedBoundary() {
+        moveUnackedBoundary();
+        boundaryOutdated = false;
+        boundaryMovesDue = 3;
+    }
+
+    private void moveUnackedBoundary() {
+        int completed = completedLength();
+        unackedBoundary = new UnackedBoundary(completed, completed == 0 ? 0 : log.get(completed - 1), mariadbGtids());
+    }
+
+    private int completedLength() {
         CommitGroup waiting = pendingCommits.peek();
-        int completed = waiting == null
+        return waiting == null
                 ? log.size()
                 : waiting.length() - waiting.transactions().size();
-        unackedBoundary = new UnackedBoundary(completed, completed == 0 ? 0 : log.get(completed - 1), mariadbGtids());
-        boundaryOutdated = false;
     }
 
     private String probeUnackedCommits() {
@@ -1139,6 +1151,12 @@ final class SimServer extends SimProcess {
             boundaryOutdated = true;
         } else if (writable && boundaryOutdated && group.kind == ReplicationProtocol.MARIADB) {
             recordUnackedBoundary();
+        } else if (writable
+                && boundaryMovesDue > 0
+                && unackedBoundary != null
+                && unackedBoundary.length() != completedLength()) {
+            boundaryMovesDue--;
+            moveUnackedBoundary();
         }
         UnackedBoundary boundary = unackedBoundary;
         if (boundary == null) {

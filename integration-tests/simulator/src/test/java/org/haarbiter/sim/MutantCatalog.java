@@ -773,6 +773,11 @@ final class MutantCatalog {
                     "&& !mayHaveLostCommits(group, member)",
                     ""),
             scenarioMutant(
+                    "commits that succeeded when a primary stopped requiring acks count as rolled back",
+                    master("observed/HighWaterMarks"),
+                    "acksUnlogged && report",
+                    "report"),
+            scenarioMutant(
                     "a restored primary is trusted to have kept its cancelled commits",
                     master("rules/selection/LosslessProof"),
                     "member.report().ackStatus().unackedUpTo()",

@@ -23,8 +23,8 @@ public final class HighWaterMarks {
      * @param received includes every write that the member was known to have acknowledged. A crash can lose the
      *     unapplied part
      * @param applied the part that survives a crash of a durable server
-     * @param unackedUpTo the reported {@link org.haarbiter.common.model.report.AckStatus#unackedUpTo} if commits waited
-     *     for acks; otherwise empty
+     * @param unackedUpTo the reported {@link org.haarbiter.common.model.report.AckStatus#unackedUpTo} if the member had
+     *     begun to require acks, and the log had not recorded that yet; otherwise empty
      * @param writableEpoch the epoch at which the member was the writable primary; 0 if it was not
      * @param arrivedNanos when the report arrived, on the master's monotonic clock
      */
@@ -44,6 +44,9 @@ public final class HighWaterMarks {
 
         /** True if the mark's process was reported as exited, so that it acknowledged nothing later. */
         private boolean exited;
+
+        /** True if the member has required no acks, and the log has not required any since it does again. */
+        private boolean acksUnlogged;
 
         /** When this master first saw the member below its mark; null while it isn't. */
         private @Nullable Long belowSinceNanos;
@@ -95,16 +98,17 @@ public final class HighWaterMarks {
                     && !(exited && !received.received().isEmpty())) {
                 return confirmed ? received : received.withData(received.data().unverified());
             }
-            tracked = new TrackedMember(markOf(received));
+            tracked = new TrackedMember(markOf(received, false));
             members.put(member, tracked);
         }
         if (report.state() == ServerState.RUNNING) {
+            tracked.acksUnlogged = report.requiredAcks() == 0 || (tracked.acksUnlogged && !group.commitsWait());
             compare(tracked, group, received, primary);
         } else if (exited
                 && report.instance().equals(tracked.mark.instance())
                 && tracked.belowSinceNanos == null
                 && received.received().covers(tracked.mark.received())) {
-            tracked.mark = markOf(received);
+            tracked.mark = markOf(received, tracked.acksUnlogged);
             tracked.verified |= confirmed;
             tracked.exited = true;
         }
@@ -155,18 +159,18 @@ public final class HighWaterMarks {
         // A restarted Redis server's position replaces the mark only once the server is part of the group's history
         // again.
         if (!report.protocol().resyncsAutomatically() || received.data().isComplete()) {
-            tracked.mark = markOf(received);
+            tracked.mark = markOf(received, tracked.acksUnlogged);
             tracked.exited = false;
         }
     }
 
-    private static Mark markOf(ReceivedReport received) {
+    private static Mark markOf(ReceivedReport received, boolean acksUnlogged) {
         MemberReport report = received.report();
         return new Mark(
                 report.instance(),
                 received.comparablePosition(),
                 received.hasPriorPosition() ? received.comparablePosition() : received.applied(),
-                report.requiredAcks() > 0 ? report.ackStatus().unackedUpTo() : "",
+                acksUnlogged && report.requiredAcks() > 0 ? report.ackStatus().unackedUpTo() : "",
                 report.writableEpoch(),
                 received.arrivedNanos());
     }

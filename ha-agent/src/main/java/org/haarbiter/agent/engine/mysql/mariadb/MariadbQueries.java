@@ -154,20 +154,20 @@ final class MariadbQueries {
     private MariadbQueries() {}
 
     /**
-     * True if the binary log has every commit before the boundary. A server that was restored to a time before the
-     * boundary's file creates an empty one of that name, so a transaction must have been logged since the file began.
-     * The query blocks while commits wait for acks.
+     * True if the binary log has every commit before the boundary. A restored server can create another file of the
+     * same name, so the offset must be the end of a transaction that the boundary's position includes. The server reads
+     * the file up to there.
      */
     static Query<Boolean> logReaches(UnackedCommitTracker.Boundary boundary) {
-        String atStart = "BINLOG_GTID_POS(" + SqlLiterals.quote(boundary.file()) + ", 4)";
-        return Query.of("SHOW BINARY LOGS", logs -> {
-                    int row = logs.column("Log_name").indexOf(boundary.file());
-                    return row >= 0 && logs.number(row, "File_size", 0) >= boundary.offset();
-                })
-                .and(
-                        Query.select(atStart, "@@global.gtid_binlog_pos"),
-                        (longEnough, gtids) -> longEnough
-                                && !parse(gtids.text(atStart)).equals(parse(gtids.text("@@global.gtid_binlog_pos"))));
+        String gtidsAt = "BINLOG_GTID_POS(" + SqlLiterals.quote(boundary.file()) + ", ";
+        String atStart = gtidsAt + "4)";
+        String atOffset = gtidsAt + boundary.offset() + ")";
+        return Query.select(atStart, atOffset).map(row -> {
+            MariadbGtidSet completed = parse(row.text(atOffset));
+            return !completed.isEmpty()
+                    && !completed.equals(parse(row.text(atStart)))
+                    && parse(boundary.position()).covers(completed);
+        });
     }
 
     /** The statement that waits until the applier has reached these GTIDs. Its timeout is no error. */

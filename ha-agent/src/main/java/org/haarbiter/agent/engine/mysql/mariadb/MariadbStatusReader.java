@@ -107,6 +107,7 @@ final class MariadbStatusReader implements StatusReader {
                         + " SOURCE_ENABLED, @@global.rpl_semi_sync_master_timeout AS SOURCE_TIMEOUT,"
                         + " @@global.rpl_semi_sync_master_wait_no_slave AS SOURCE_WAITS,"
                         + " @@global.rpl_semi_sync_master_wait_point AS SOURCE_POINT,"
+                        + " @@global.sync_binlog=1 AND @@global.innodb_flush_log_at_trx_commit=3 AS DURABLE,"
                         + " @@global.rpl_semi_sync_slave_enabled AS REPLICA_ENABLED, " + RelayLogSettings.COLUMNS
                         + (waitCounterSuspect ? WAITING_SESSIONS_COLUMN : "");
         String countersSql = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_master_status',"
@@ -156,7 +157,7 @@ final class MariadbStatusReader implements StatusReader {
                                         counters.number("Rpl_semi_sync_master_no_times", -1))));
         waitingCommits.onStatus(
                 unacked,
-                waitsForAcks,
+                waitsForAcks && settings.text(0, "DURABLE").equals("1"),
                 counters.variable("Binlog_snapshot_file"),
                 counters.number("Binlog_snapshot_position", 0));
         return new ReplicaStatus(
@@ -198,9 +199,7 @@ final class MariadbStatusReader implements StatusReader {
 
     void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
-        waitingCommits
-                .unackedCommits()
-                .verify(boundary -> connection.run(server, MariadbQueries.logReaches(boundary), deadline));
+        waitingCommits.verifyUnackedCommits(connection, server, deadline);
         purged = connection.run(server, MariadbQueries.PURGED_GTIDS, deadline);
     }
 

@@ -26,6 +26,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.ResumableQuery;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.agent.engine.mysql.replication.ExternalChannel;
@@ -142,16 +143,26 @@ final class MariadbWaitingCommits {
     }
 
     /** Processes a reading of the status, in which the completed commits end at this offset of this binary log. */
-    void onStatus(MariadbQueries.UnackedCommits unacked, boolean waitsForAcks, String logFile, long offset) {
+    void onStatus(MariadbQueries.UnackedCommits unacked, boolean waitsDurably, String logFile, long offset) {
         boolean cancelled = trackCancelledCommits(unacked);
         boolean moved = unackedCommits.update(
-                logFile, offset, () -> parse(unacked.logged()), local.isAdopted() && waitsForAcks, unacked.writable());
+                logFile, offset, () -> parse(unacked.logged()), local.isAdopted() && waitsDurably, unacked.writable());
         if (cancelled) {
             // The waiting commits may block the housekeeper.
             unackedCommits.store();
         } else if (moved) {
             housekeeper.wakeUp();
         }
+    }
+
+    /** Housekeeping thread only. A server that has the whole boundary need not read its log. */
+    void verifyUnackedCommits(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
+            throws MysqlException {
+        unackedCommits.verify(boundary -> connection
+                        .run(server, MariadbQueries.POSITIONS, deadline)
+                        .union()
+                        .covers(parse(boundary.position()))
+                || connection.run(server, MariadbQueries.logReaches(boundary), deadline));
     }
 
     private boolean trackCancelledCommits(MariadbQueries.UnackedCommits unacked) {

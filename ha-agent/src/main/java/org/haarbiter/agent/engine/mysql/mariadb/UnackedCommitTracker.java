@@ -27,8 +27,12 @@ import org.slf4j.LoggerFactory;
 public final class UnackedCommitTracker {
     private static final Logger LOG = LoggerFactory.getLogger(UnackedCommitTracker.class);
 
-    /** The server advances the offset only after it has counted a cancellation, so one reading may be too early. */
-    private static final int READINGS = 2;
+    /**
+     * How often the boundary is set after such a commit, each time at a new offset. The server advances the offset only
+     * after it has counted a cancellation, and up to two further commit groups are in the log by then. Once those have
+     * succeeded, they must be before the offset too.
+     */
+    private static final int MOVES = 4;
 
     /**
      * Where the commits that completed without an ack have ended.
@@ -49,7 +53,7 @@ public final class UnackedCommitTracker {
     private boolean verified;
 
     private long restarts;
-    private int readingsDue;
+    private int movesDue;
     private boolean firstReading = true;
 
     /** Reads the boundary of a previous agent, if any. */
@@ -76,7 +80,7 @@ public final class UnackedCommitTracker {
      * Processes a reading of the server's status.
      *
      * @param logged the state of the binary log, read after the offset
-     * @param waits true if commits wait for an ack without a timeout
+     * @param waits true if commits wait for an ack without a timeout, and a power loss keeps the completed ones
      * @param writable true if {@code read_only} is off
      * @return true if the boundary has changed, and needs to be {@linkplain #store stored}
      */
@@ -87,19 +91,22 @@ public final class UnackedCommitTracker {
             onUnackedCommit();
         }
         firstReading = false;
-        if (readingsDue == 0) {
+        Boundary previous = boundary;
+        boolean sameOffset = previous != null
+                && previous.offset() == offset
+                && previous.file().equals(logFile);
+        if (movesDue == 0 || (movesDue < MOVES && sameOffset)) {
             return false;
         }
-        Boundary previous = boundary;
         verified = waits && !logFile.isEmpty();
         boundary = verified ? new Boundary(logFile, offset, logged.get().toString()) : null;
-        readingsDue = verified ? readingsDue - 1 : READINGS;
+        movesDue = verified ? movesDue - 1 : MOVES;
         return !Objects.equals(previous, boundary);
     }
 
     /** Records that a commit may have completed without an ack. The next readings move the boundary past it. */
     synchronized void onUnackedCommit() {
-        readingsDue = READINGS;
+        movesDue = MOVES;
     }
 
     /** Records that writes are about to be enabled. What a recovery has removed is then no longer of interest. */
@@ -107,20 +114,20 @@ public final class UnackedCommitTracker {
         if (boundary != null && !hasApplied.test(boundary.position())) {
             boundary = null;
         }
-        readingsDue = READINGS;
+        movesDue = MOVES;
     }
 
     /** Forgets the boundary, because the server has become a replica. */
     synchronized void clear() {
         boundary = null;
-        readingsDue = 0;
+        movesDue = 0;
     }
 
     /** Records that the server's process has changed. */
     synchronized void onRestart() {
         restarts++;
         verified = false;
-        readingsDue = 0;
+        movesDue = 0;
     }
 
     /** Asks the server whether its log has every commit before a boundary. */

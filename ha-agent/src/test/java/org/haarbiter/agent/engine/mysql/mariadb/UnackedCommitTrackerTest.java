@@ -3,6 +3,7 @@ package org.haarbiter.agent.engine.mysql.mariadb;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
+import java.util.stream.IntStream;
 import org.haarbiter.common.model.position.MariadbGtidSet;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -17,7 +18,6 @@ class UnackedCommitTrackerTest {
     @BeforeEach
     void observePrimary() {
         tracker = new UnackedCommitTracker(directory);
-        read(1, true);
         read(2, true);
     }
 
@@ -27,14 +27,12 @@ class UnackedCommitTrackerTest {
     }
 
     @Test
-    void boundaryMovesOnlyForTwoReadingsAfterAnUnackedCommit() {
-        read(3, true);
-        assertThat(tracker.position()).isEqualTo("0-1-2");
-        tracker.onUnackedCommit();
-        read(4, true);
-        read(5, true);
-        read(6, true);
+    void boundaryFollowsTheCommitsThatWaitedBehindAnUnackedOneAndThenStays() {
+        IntStream.of(2, 2, 2, 2, 3, 4, 5, 6).forEach(sequence -> read(sequence, true));
         assertThat(tracker.position()).isEqualTo("0-1-5");
+        tracker.onUnackedCommit();
+        read(7, true);
+        assertThat(tracker.position()).isEqualTo("0-1-7");
     }
 
     @Test

@@ -136,10 +136,10 @@ public final class LosslessProof {
             if (mark == null || !relevant) {
                 continue;
             }
-            // A primary's commits begin to wait before the log records that, and still wait after it records the
-            // opposite.
+            // A primary's commits begin to wait before the log records that.
             boolean covered = name.equals(group.primary())
                             && !mark.unackedUpTo().isEmpty()
+                            && !mayHaveLostCommits(group, lastReport)
                     ? withRolledBackCommits(group, position, all)
                             .covers(group.acknowledgedPart(group.protocol().parse(mark.unackedUpTo())))
                     : position.covers(group.acknowledgedPart(mark.applied()));
