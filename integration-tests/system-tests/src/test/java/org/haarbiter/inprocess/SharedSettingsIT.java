@@ -178,14 +178,14 @@ class SharedSettingsIT {
     @Test
     @Order(4)
     void missingFileIsAProblemOfThatMasterOnly() throws Exception {
-        writeKey(1);
-        writeKey(3);
-        hactl("config set dns.server.keys=[{\"key-file\":\"copy.yaml\"}]");
-        awaitStatus("SETTINGS_NOT_APPLIED", "m2/master-files/copy.yaml");
+        writeSecret(1);
+        writeSecret(3);
+        hactl("config set dns.server.cookie-secret-file=cookie-secret");
+        awaitStatus("SETTINGS_NOT_APPLIED", "m2/master-files/cookie-secret");
         awaitAnswer(3, "www.other.example", "10.0.0.1");
         hactl("dns set www A 10.0.0.2 --reason test");
 
-        writeKey(2);
+        writeSecret(2);
         awaitAnswer(2, "www.other.example", "10.0.0.2");
         awaitNoProblem();
     }
@@ -372,9 +372,9 @@ class SharedSettingsIT {
                 .untilAsserted(() -> assertThat(query(master, name)).containsExactlyInAnyOrder(addresses));
     }
 
-    private void writeKey(int master) throws IOException {
+    private void writeSecret(int master) throws IOException {
         Path files = Files.createDirectories(directory.resolve("m" + master + "/master-files"));
-        WorkDirectories.writeSecret(files.resolve("copy.yaml"), "user: copy\npassword: c2VjcmV0\n");
+        WorkDirectories.writeSecret(files.resolve("cookie-secret"), "ab".repeat(16) + "\n");
     }
 
     /** As the console's login page, which each master answers itself. */
