@@ -35,7 +35,7 @@ while read -r name mode built number usual text; do
   all_suites+=("$name")
   description[$name]=$text sharing[$name]=$mode artifacts[$name]=$built half[$name]=$number minutes[$name]=$usual
 done < <(grep '^[a-z]' "$home/scripts/suites.txt")
-# With half of the CPU time, MySQL's stock applier falls behind, and a switchover is aborted.
+# With half of the CPU time, the replicas fall behind their load, and a switchover is rejected.
 sharing[gate/system]=alone
 
 case $* in

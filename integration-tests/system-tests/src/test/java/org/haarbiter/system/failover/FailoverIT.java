@@ -40,8 +40,7 @@ class FailoverIT {
     /** The profile that masters and agents use unless their settings name another. */
     private static final String DEFAULT_PROFILE = "normal";
 
-    /** Low enough for stock appliers to keep up on a busy machine. */
-    private static final int WRITES_PER_SECOND = 100;
+    private static final int WRITES_PER_SECOND = 200;
 
     @Test
     @Tag("gate")
@@ -195,10 +194,13 @@ class FailoverIT {
     /** Injects the fault while a client writes through the DNS name, and checks what holds for every engine. */
     static FailoverRun.Result replacePrimary(TestCluster cluster, Fault fault, DataClient client, long firstId)
             throws IOException {
+        int rate = cluster.spec().engine() == TestClusterSpec.Engine.ELASTICSEARCH
+                ? WRITES_PER_SECOND / 2
+                : WRITES_PER_SECOND;
         FailoverRun.Result result = FailoverRun.run(
                 cluster,
                 new ArbiterSystem(cluster),
-                new FailoverRun.Spec(fault, FailoverRun.Client.DNS, client, WRITES_PER_SECOND, firstId));
+                new FailoverRun.Spec(fault, FailoverRun.Client.DNS, client, rate, firstId));
         System.out.println(result);
         assertThat(result.outageMillis())
                 .as("the outage, which is infinite if the primary was replaced before the fault")
