@@ -58,7 +58,7 @@ public record RaftSettings(
         checkRange(errors, "max-election-delay-millis", maxElectionDelayMillis, 100, 60_000);
         checkRange(errors, "connect-timeout-millis", connectTimeoutMillis, 10, 10_000);
         checkRange(errors, "snapshot-interval-seconds", snapshotIntervalSeconds, 1, 86_400);
-        checkRange(errors, "snapshot-every-entries", snapshotEveryEntries, 1, 1_000_000);
+        checkRange(errors, "entries between snapshots", snapshotEveryEntries, 1, 1_000_000);
         if (!errors.isEmpty()) {
             throw new IllegalArgumentException(String.join("\n", errors));
         }
