@@ -28,6 +28,11 @@ public record Benchmark(String name, String arguments) {
             peer("redis", "sentinel", "tuned"),
             peer("redis", "sentinel", "tuned-min-replicas"));
 
+    /** The rows of the table of throughput. Unlike the others, they add 1 ms to each flush. */
+    public static final List<Benchmark> OVERHEAD = Stream.of("mysql", "mariadb", "redis")
+            .map(engine -> new Benchmark(engine + "-overhead", "overhead --engine " + engine + " --flush-millis 1"))
+            .toList();
+
     public static final Benchmark APPLICATIONS = new Benchmark(
             "applications", "applications --fault switchover,power-loss --route dns,vip,haproxy,ha-client");
     public static final Benchmark SURVIVE =
@@ -39,7 +44,7 @@ public record Benchmark(String name, String arguments) {
 
     /** All, in the order in which each round runs them. */
     public static List<Benchmark> all() {
-        return Stream.of(DEFAULTS, TUNED, List.of(APPLICATIONS, SURVIVE, SITE, IDLE, FLEET, MEMBER))
+        return Stream.of(DEFAULTS, TUNED, OVERHEAD, List.of(APPLICATIONS, SURVIVE, SITE, IDLE, FLEET, MEMBER))
                 .flatMap(List::stream)
                 .toList();
     }

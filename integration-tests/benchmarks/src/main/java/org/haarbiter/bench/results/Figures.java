@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.haarbiter.bench.results.ResultsFile.Run;
@@ -18,6 +19,9 @@ import org.haarbiter.bench.results.ResultsFile.Status;
 public final class Figures {
     /** The faults of the comparison that need a failover. */
     static final List<String> FAILURES = List.of("kill", "power-loss", "partition");
+
+    private static final Map<String, String> ENGINE_NAMES =
+            Map.of("mysql", "MySQL", "mariadb", "MariaDB", "redis", "Redis");
 
     private final ResultsFile results;
 
@@ -47,12 +51,15 @@ public final class Figures {
                                         "its host loses power",
                                         "its host pauses for 1 s"),
                                 rows)
-                        + source("scripts/bench.sh peers", own));
+                        + source("scripts/bench.sh peers", own),
+                "throughput",
+                throughput(false));
     }
 
     /** For the page of benchmarks. */
     public Map<String, String> benchmarks() {
         return Map.of(
+                "throughput", throughput(true),
                 "defaults", comparison(Benchmark.DEFAULTS),
                 "tuned", comparison(Benchmark.TUNED),
                 "applications", applications(),
@@ -97,6 +104,32 @@ public final class Figures {
 
     private Series series(Benchmark benchmark) {
         return Series.of(results, benchmark);
+    }
+
+    /** Each engine's control beside the adopted group; with details, also asynchronous replication and latencies. */
+    private String throughput(boolean details) {
+        List<List<String>> rows = new ArrayList<>();
+        for (Benchmark benchmark : Benchmark.OVERHEAD) {
+            Series runs = series(benchmark);
+            String engine = runs.option("--engine");
+            // Redis has no semi-sync, so its control is the first of two set-ups.
+            int control = engine.equals("redis") ? 0 : 1;
+            IntFunction<String> cell = setup -> runs.median("/" + setup + "/per_second", Series::number)
+                    + (details ? runs.median("/" + setup + "/p99_ms", millis -> "; " + decimal(millis) + " ms") : "");
+            List<String> cells = new ArrayList<>(List.of(ENGINE_NAMES.getOrDefault(engine, engine)));
+            if (details) {
+                cells.addAll(List.of(cell.apply(0), control == 0 ? "" : cell.apply(control)));
+            } else {
+                cells.add(cell.apply(control));
+            }
+            cells.add(cell.apply(control + 1));
+            cells.add(runs.percentages("/" + (control + 1) + "/per_second", "/" + control + "/per_second"));
+            rows.add(cells);
+        }
+        List<String> header = details
+                ? List.of("servers", "asynchronous", "plain semi-sync", "adopted", "of the control")
+                : List.of("servers", "without the arbiter", "adopted", "share");
+        return table(header, rows) + source("scripts/bench.sh overhead", Benchmark.OVERHEAD);
     }
 
     private String comparison(List<Benchmark> benchmarks) {

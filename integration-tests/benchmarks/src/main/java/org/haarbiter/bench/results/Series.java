@@ -66,6 +66,19 @@ record Series(Benchmark benchmark, List<Run> runs) {
         return "%s (%s to %s)".formatted(seconds(millis.median()), bare(millis.min()), bare(millis.max()));
     }
 
+    /** The median of each run's value as a percentage of the same run's control, followed by the range. */
+    String percentages(String pointer, String controlPointer) {
+        if (!isMeasured()) {
+            return NOT_MEASURED;
+        }
+        Distribution percent = Distribution.of(runs.stream()
+                .mapToDouble(run -> 100
+                        * value(run, pointer).asDouble()
+                        / value(run, controlPointer).asDouble())
+                .toArray());
+        return "%s %% (%s to %s)".formatted(number(percent.median()), number(percent.min()), number(percent.max()));
+    }
+
     /** Of a row of the comparison: the engine and its version. */
     String servers() {
         return isMeasured() ? value(runs.get(0), "/0/servers").asText() : option("--engine");
