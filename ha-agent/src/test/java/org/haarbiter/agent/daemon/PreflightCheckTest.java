@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.lang.reflect.Proxy;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.util.List;
@@ -67,7 +68,7 @@ class PreflightCheckTest {
     @Test
     void portThatIsBoundButNotListeningIsUnavailable() throws IOException {
         try (Socket holder = new Socket()) {
-            holder.bind(new InetSocketAddress("127.0.0.1", 0));
+            holder.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
             assertThat(PreflightCheck.checkPort("metrics", new HostPort("127.0.0.1", holder.getLocalPort()))
                             .problems())
                     .extracting(Problem::code)

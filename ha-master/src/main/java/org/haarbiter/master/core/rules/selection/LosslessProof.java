@@ -137,9 +137,10 @@ public final class LosslessProof {
                 continue;
             }
             // A primary's commits begin to wait before the log records that.
-            boolean covered = name.equals(group.primary())
-                            && !mark.unackedUpTo().isEmpty()
-                            && !mayHaveLostCommits(group, lastReport)
+            boolean hadWaitingCommits = name.equals(group.primary())
+                    && !mark.unackedUpTo().isEmpty()
+                    && !mayHaveLostCommits(group, lastReport);
+            boolean covered = hadWaitingCommits
                     ? withRolledBackCommits(group, position, all)
                             .covers(group.acknowledgedPart(group.protocol().parse(mark.unackedUpTo())))
                     : position.covers(group.acknowledgedPart(mark.applied()));
