@@ -1032,6 +1032,41 @@ abstract class MariadbContract extends SqlContract {
         assertThat(source.probe().data().lostMillis()).isEqualTo(-1);
     }
 
+    /** The goal still names the dead source, as it does while a failover is paused. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void restartedReplicaKeepsItsBacklogWhileItsSourceIsDown(boolean applierFails) throws Exception {
+        startReplicatingPair();
+        EngineNode<SqlServer> source = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        replica.server.executeAsRoot("STOP SLAVE SQL_THREAD");
+        source.write(2);
+        source.write(3);
+        String sourcePosition = source.probe().received();
+        replica.await("all received", obs -> obs.received().equals(sourcePosition));
+        source.server.kill9();
+        replica.server.kill9();
+        replica.server.awaitExit(EngineNode.TIMEOUT);
+        replica.server.start();
+        replica.awaitState(ServerState.RUNNING);
+
+        FollowRequest follow = new FollowRequest(source.server.address(), true);
+        try (Connection blocker = replica.server.connectAsRoot();
+                Statement statement = blocker.createStatement()) {
+            statement.execute("SET sql_log_bin=0");
+            statement.execute(applierFails ? "RENAME TABLE app.writes TO app.away" : "LOCK TABLES app.writes READ");
+            for (int attempt = 0; attempt < 3; attempt++) {
+                assertThatThrownBy(() -> replica.engine.follow(follow, Duration.ofSeconds(3)))
+                        .isInstanceOf(EngineException.class);
+            }
+            statement.execute(applierFails ? "RENAME TABLE app.away TO app.writes" : "UNLOCK TABLES");
+        }
+        if (applierFails) {
+            replica.server.executeAsRoot("START SLAVE SQL_THREAD");
+        }
+        awaitRow(replica, 3);
+    }
+
     /**
      * {@code mariadb-dump --dump-slave} stops the applier for hours. The agent may restart while the server applies the
      * backlog.

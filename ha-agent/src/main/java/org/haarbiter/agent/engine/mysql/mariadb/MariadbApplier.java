@@ -22,6 +22,7 @@ import org.haarbiter.agent.engine.mysql.replication.ApplierErrorTracker;
 import org.haarbiter.agent.engine.mysql.replication.ApplierStallDetector;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
+import org.haarbiter.agent.engine.mysql.replication.WritableSourceCheck;
 import org.haarbiter.agent.engine.mysql.workarounds.ReaderEvictor;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.position.MariadbGtidSet;
@@ -55,6 +56,7 @@ final class MariadbApplier {
     private final MariadbRelayLogRecovery relayRecovery;
     private final UnloggedGtids unloggedGtids;
     private final TableRebuildKiller tableRebuilds;
+    private final WritableSourceCheck writableSource;
 
     /** The position at which the last attempt to apply everything ended. */
     private String stuckAt = "";
@@ -83,6 +85,7 @@ final class MariadbApplier {
         this.relayRecovery = relayRecovery;
         this.unloggedGtids = unloggedGtids;
         this.tableRebuilds = new TableRebuildKiller(commands);
+        this.writableSource = new WritableSourceCheck(parts.local(), MariadbQueries.IS_WRITABLE);
     }
 
     /**
@@ -156,7 +159,7 @@ final class MariadbApplier {
         try {
             Positions reached = awaitApplied(
                     positions, target, newSource ? repointStallDetector : null, newSource, halfDeadline, deadline);
-            if (!mayDiscard(request, Backlog.TABLE_REBUILD) && !hasApplied(reached, target)) {
+            if (!hasApplied(reached, target) && !mayDiscard(request, Backlog.TABLE_REBUILD, deadline)) {
                 throw new EngineException(
                         "the applier is rebuilding a table, and is interrupted only once the new source is writable");
             }
@@ -165,7 +168,7 @@ final class MariadbApplier {
         } catch (EngineException e) {
             Positions latest = commands.run("reading the applied position", MariadbQueries.POSITIONS, deadline);
             String progress = latest.replicated() + " of " + target;
-            if (!mayDiscard(request, progress.equals(stuckAt) ? Backlog.STUCK : Backlog.PROGRESSING)) {
+            if (!mayDiscard(request, progress.equals(stuckAt) ? Backlog.STUCK : Backlog.PROGRESSING, deadline)) {
                 stuckAt = progress;
                 throw e;
             }
@@ -173,8 +176,23 @@ final class MariadbApplier {
         }
     }
 
-    private static boolean mayDiscard(FollowRequest request, Backlog backlog) {
-        return MariadbFollowPlanner.afterWait(request, backlog) == RelayLogVerdict.DISCARD_SOURCE_HAS_ALL;
+    private boolean mayDiscard(FollowRequest request, Backlog backlog, Deadline deadline) {
+        return MariadbFollowPlanner.afterWait(request, backlog) == RelayLogVerdict.DISCARD_SOURCE_HAS_ALL
+                && writableSource.passes(request.source(), deadline);
+    }
+
+    /**
+     * Keeps a relay log from before a restart, on which the applier has failed, while its source cannot send it again.
+     *
+     * @throws EngineException if it must be kept
+     */
+    void requireSourceOfRecoveredRelayLog(FollowRequest request, Positions positions, Deadline deadline)
+            throws EngineException {
+        if (!hasApplied(positions, relayRecovery.received().toString())
+                && !writableSource.passes(request.source(), deadline)) {
+            throw new EngineException("the applier has stopped before the end of the relay log, which is discarded only"
+                    + " once " + request.source() + " is writable");
+        }
     }
 
     /**

@@ -15,7 +15,8 @@ import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
  *
  * <p>Three further cases discard it without a verdict, whatever the source has: the rest of a relay log that is applied
  * by file position, as after {@link #beforeStart}, and takes more than half the timeout; a restart of the receiver
- * while the applier is stopped; and replication metadata that the server cannot read.
+ * while the applier is stopped; and replication metadata that the server cannot read. A relay log that was recovered
+ * after a restart is never discarded for the same source until that is writable.
  */
 final class MariadbFollowPlanner {
     /** What becomes of the unapplied part of the relay log. Each constant that discards it names the reason. */
@@ -27,7 +28,7 @@ final class MariadbFollowPlanner {
         DISCARD_POSITION_MOVED,
         /** The applier has failed, or is not started for a channel that is about to change. */
         DISCARD_APPLIER_STOPPED,
-        /** The source has every acknowledged write, and sends the rest again. */
+        /** The source has every acknowledged write. The caller checks that it is writable, and so can resend them. */
         DISCARD_SOURCE_HAS_ALL
     }
 

@@ -29,6 +29,10 @@ final class MariadbQueries {
 
     static final Query<String> SERVER_ID = Query.value("SELECT @@global.server_id");
 
+    /** A server in offline mode rejects a replica's login instead. */
+    static final Query<Boolean> IS_WRITABLE =
+            Query.value("SELECT @@global.read_only").map("0"::equals);
+
     static final Query<Long> CONNECTION_ID =
             Query.value("SELECT CONNECTION_ID()").map(Long::valueOf);
 

@@ -3,19 +3,14 @@ package org.haarbiter.agent.engine.mysql.mysqld;
 import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.DEFAULT_CHANNEL;
 import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.STOP_REPLICA;
 
-import java.io.IOException;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.mysql.SqlComponents;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
-import org.haarbiter.agent.engine.mysql.client.LocalServer;
-import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
-import org.haarbiter.agent.engine.mysql.client.MysqlException;
-import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.mysqld.MysqlFollowPlanner.RelayLogVerdict;
 import org.haarbiter.agent.engine.mysql.relaylog.RelayLogFlusher;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
-import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.agent.engine.mysql.replication.WritableSourceCheck;
 import org.haarbiter.common.time.Deadline;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,8 +22,7 @@ import org.slf4j.LoggerFactory;
 final class MysqlRelayLogRepair {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlRelayLogRepair.class);
 
-    private final MysqlSettings settings;
-    private final LocalServer local;
+    private final WritableSourceCheck writableSource;
     private final CommandRunner commands;
     private final RelayLogFlusher relayLog;
 
@@ -39,8 +33,7 @@ final class MysqlRelayLogRepair {
     private volatile boolean discarded;
 
     MysqlRelayLogRepair(SqlComponents parts) {
-        this.settings = parts.local().settings();
-        this.local = parts.local();
+        this.writableSource = new WritableSourceCheck(parts.local(), MysqlQueries.IS_WRITABLE);
         this.commands = parts.commands();
         this.relayLog = parts.relayLog();
     }
@@ -53,24 +46,9 @@ final class MysqlRelayLogRepair {
         return MysqlFollowPlanner.needsNewRelayLog(error, discarded);
     }
 
-    /**
-     * The goal may rest on the last report of a primary that has lost its power too, so the source must show that it is
-     * writable now.
-     */
     boolean mayDiscard(FollowRequest request, int error, Deadline deadline) {
-        if (MysqlFollowPlanner.afterError(request, error, discarded) != RelayLogVerdict.DISCARD_IF_SOURCE_WRITABLE) {
-            return false;
-        }
-        Deadline halfDeadline = deadline.half();
-        try (MysqlConnection source = local.openRemoteSession(request.source(), settings.replication(), halfDeadline)) {
-            return source.run(MysqlQueries.IS_WRITABLE, halfDeadline);
-        } catch (IOException | MysqlException e) {
-            LOG.warn(
-                    "keeping the unreadable relay log, because {} is unavailable: {}",
-                    request.source(),
-                    ErrorText.of(e));
-            return false;
-        }
+        return MysqlFollowPlanner.afterError(request, error, discarded) == RelayLogVerdict.DISCARD_IF_SOURCE_WRITABLE
+                && writableSource.passes(request.source(), deadline);
     }
 
     /** Deletes a relay log that a crash has damaged. The source sends its transactions again. */

@@ -1,0 +1,40 @@
+package org.haarbiter.agent.engine.mysql.replication;
+
+import java.io.IOException;
+import org.haarbiter.agent.engine.mysql.client.LocalServer;
+import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.agent.engine.mysql.client.Query;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.time.Deadline;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Asks a source whether it is writable now, before a replica discards a relay log that the source is to send again. A
+ * goal is no evidence of that: it may rest on the last report of a primary that has lost its power too. Thread-safe.
+ */
+public final class WritableSourceCheck {
+    private static final Logger LOG = LoggerFactory.getLogger(WritableSourceCheck.class);
+
+    private final LocalServer local;
+    private final Query<Boolean> isWritable;
+
+    public WritableSourceCheck(LocalServer local, Query<Boolean> isWritable) {
+        this.local = local;
+        this.isWritable = isWritable;
+    }
+
+    /** Logs in as a replica, for at most half the remaining time. False, with a warning, if that fails. */
+    public boolean passes(HostPort source, Deadline deadline) {
+        Deadline halfDeadline = deadline.half();
+        try (MysqlConnection session =
+                local.openRemoteSession(source, local.settings().replication(), halfDeadline)) {
+            return session.run(isWritable, halfDeadline);
+        } catch (IOException | MysqlException e) {
+            LOG.warn("keeping the relay log, because {} is unavailable: {}", source, ErrorText.of(e));
+            return false;
+        }
+    }
+}
