@@ -76,7 +76,7 @@ final class MasterCdsTrainingMain {
     }
 
     private static Path writeSettings(Path directory) throws IOException {
-        InetAddress host = InetAddress.getByName(HOST);
+        InetAddress host = InetAddress.getAllByName(HOST)[0];
         // All four are open at once, so that their ports differ.
         try (ServerSocket raft = new ServerSocket(0, 1, host);
                 ServerSocket agents = new ServerSocket(0, 1, host);
