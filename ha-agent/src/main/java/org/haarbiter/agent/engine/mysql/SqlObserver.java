@@ -178,6 +178,7 @@ public final class SqlObserver implements AutoCloseable {
         rejectedConnections.reset();
         configChecker.reset();
         sourceChecker.reset();
+        reader.get().onNewProcess();
     }
 
     /**

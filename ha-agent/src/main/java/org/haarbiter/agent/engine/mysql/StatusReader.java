@@ -32,9 +32,12 @@ public interface StatusReader {
      */
     ReplicaStatus onReplication(ReplicationRows rows, Position applied);
 
+    /** Discards what is known about the previous server process. A command may run before {@link #onAttach} does. */
+    void onNewProcess();
+
     /** Reads the properties of a new server process that do not change while it runs. */
-    void onAttach(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
-            throws MysqlException;
+    default void onAttach(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
+            throws MysqlException {}
 
     /**
      * A statement that fails with {@link MysqlException#NO_BINARY_LOGGING} if the server's binary log is off; null if

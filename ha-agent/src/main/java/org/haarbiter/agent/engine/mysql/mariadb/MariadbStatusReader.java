@@ -191,7 +191,7 @@ final class MariadbStatusReader implements StatusReader {
     }
 
     @Override
-    public void onAttach(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline) {
+    public void onNewProcess() {
         relayRecovery.onRestart();
         waitingCommits.onRestart();
         scheduler.onRestart();

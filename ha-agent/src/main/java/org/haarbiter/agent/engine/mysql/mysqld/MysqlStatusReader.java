@@ -203,9 +203,13 @@ final class MysqlStatusReader implements StatusReader {
     }
 
     @Override
+    public void onNewProcess() {
+        relayLogRepair.onRestart();
+    }
+
+    @Override
     public void onAttach(ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
             throws MysqlException {
-        relayLogRepair.onRestart();
         refreshMetadata(connection, server, deadline);
     }
 
