@@ -1645,7 +1645,11 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         fence(member);
         follow(member, first);
         first.write(5);
-        member.await("a row of the group", o -> rows(member).contains(5L));
+        // The restart of the unmanaged channel can still stop the group's receiver. An agent then repeats its request.
+        Polling.await("a row of the group", EngineNode.TIMEOUT).until(() -> {
+            follow(member, first);
+            return rows(member).contains(5L);
+        });
     }
 
     /** The applier of a channel ignores read_only, and here it also waits for an acknowledgement. */
