@@ -1032,6 +1032,28 @@ abstract class MariadbContract extends SqlContract {
         assertThat(source.probe().data().lostMillis()).isEqualTo(-1);
     }
 
+    @Test
+    void relayLogIsDiscardedForSourceWhoseAccountOnlyTheServerCanUse() throws Exception {
+        startReplicatingPair();
+        EngineNode<SqlServer> source = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        replica.server.executeAsRoot("STOP SLAVE SQL_THREAD");
+        source.write(2);
+        String sourcePosition = source.probe().received();
+        replica.await("all received", obs -> obs.received().equals(sourcePosition));
+        replica.server.executeAsRoot("STOP SLAVE");
+        executeWithoutBinlog(replica.server, "RENAME TABLE app.writes TO app.away");
+        executeWithoutBinlog(source.server, "INSTALL SONAME 'auth_ed25519'");
+        executeWithoutBinlog(
+                source.server,
+                "ALTER USER " + TestAccount.REPLICATION.user() + " IDENTIFIED VIA ed25519 USING PASSWORD('"
+                        + TestAccount.REPLICATION.password() + "')");
+
+        replica.engine.follow(new FollowRequest(source.server.address(), true), Duration.ofSeconds(10));
+
+        assertThat(defaultChannelValue(replica.server, "Using_Gtid")).isEqualTo("Slave_Pos");
+    }
+
     /** The goal still names the dead source, as it does while a failover is paused. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})

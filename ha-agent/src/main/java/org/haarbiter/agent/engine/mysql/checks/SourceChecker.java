@@ -67,10 +67,7 @@ public final class SourceChecker {
         SqlServerIdentity identity;
         ConfigSnapshot localConfig;
         try (ReconnectingMysqlConnection connection = new ReconnectingMysqlConnection(settings)) {
-            usesCertificate = switch (dialect) {
-                case MYSQL -> mysqlUsesClientCertificate(connection, localProcess, deadline);
-                case MARIADB -> mariadbUsesClientCertificate(connection, localProcess, deadline);
-            };
+            usesCertificate = usesClientCertificate(dialect, connection, localProcess, deadline);
             identity = SqlServerIdentity.of(connection
                     .run(localProcess, SqlServerIdentity.sql(dialect), deadline)
                     .get(0));
@@ -88,6 +85,16 @@ public final class SourceChecker {
             sourceDrift = new SourceDrift(server, localConfig.differences(remoteConfig, server.toString()));
         }
         return failure;
+    }
+
+    /** True if the server's group channel presents a client certificate, which the agent does not have. */
+    public static boolean usesClientCertificate(
+            SqlDialect dialect, ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline)
+            throws MysqlException {
+        return switch (dialect) {
+            case MYSQL -> mysqlUsesClientCertificate(connection, server, deadline);
+            case MARIADB -> mariadbUsesClientCertificate(connection, server, deadline);
+        };
     }
 
     private static boolean mysqlUsesClientCertificate(

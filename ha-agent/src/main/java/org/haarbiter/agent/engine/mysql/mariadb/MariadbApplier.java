@@ -182,7 +182,7 @@ final class MariadbApplier {
     }
 
     /**
-     * Keeps a relay log from before a restart, on which the applier has failed, while its source cannot send it again.
+     * Keeps the unapplied part of a recovered or resumed relay log while its source cannot send it again.
      *
      * @throws EngineException if it must be kept
      */
@@ -190,8 +190,8 @@ final class MariadbApplier {
             throws EngineException {
         if (!hasApplied(positions, relayRecovery.received().toString())
                 && !writableSource.passes(request.source(), deadline)) {
-            throw new EngineException("the applier has stopped before the end of the relay log, which is discarded only"
-                    + " once " + request.source() + " is writable");
+            throw new EngineException(
+                    "the rest of the relay log is discarded only once " + request.source() + " is writable");
         }
     }
 

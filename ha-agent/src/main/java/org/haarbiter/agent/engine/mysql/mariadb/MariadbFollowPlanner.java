@@ -13,10 +13,10 @@ import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
  * delay first applies it, and is interrupted only if the source {@linkplain FollowRequest#sourceHasAll has all} such
  * writes.
  *
- * <p>Three further cases discard it without a verdict, whatever the source has: the rest of a relay log that is applied
- * by file position, as after {@link #beforeStart}, and takes more than half the timeout; a restart of the receiver
- * while the applier is stopped; and replication metadata that the server cannot read. A relay log that was recovered
- * after a restart is never discarded for the same source until that is writable.
+ * <p>Three further cases discard it without a verdict, whatever the source has: the rest of an operator's channel with
+ * file positions that takes more than half the timeout; a restart of the receiver while the applier is stopped; and
+ * replication metadata that the server cannot read. A relay log that the agent has recovered or resumed is never
+ * discarded for the same source until that is writable.
  */
 final class MariadbFollowPlanner {
     /** What becomes of the unapplied part of the relay log. Each constant that discards it names the reason. */

@@ -1,10 +1,13 @@
 package org.haarbiter.agent.engine.mysql.replication;
 
 import java.io.IOException;
+import org.haarbiter.agent.engine.mysql.checks.SourceChecker;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.Query;
+import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
+import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Deadline;
@@ -26,14 +29,34 @@ public final class WritableSourceCheck {
         this.isWritable = isWritable;
     }
 
-    /** Logs in as a replica, for at most half the remaining time. False, with a warning, if that fails. */
+    /**
+     * Logs in as a replica, for at most half the remaining time. False, with a warning, if that fails. If only the
+     * server can use the account, the source's rejection shows that it is alive, and the goal must show the rest.
+     */
     public boolean passes(HostPort source, Deadline deadline) {
         Deadline halfDeadline = deadline.half();
         try (MysqlConnection session =
                 local.openRemoteSession(source, local.settings().replication(), halfDeadline)) {
             return session.run(isWritable, halfDeadline);
         } catch (IOException | MysqlException e) {
+            if (e instanceof MysqlException rejection && onlyServerCanLogIn(rejection, deadline)) {
+                return true;
+            }
             LOG.warn("keeping the relay log, because {} is unavailable: {}", source, ErrorText.of(e));
+            return false;
+        }
+    }
+
+    /** The agent lacks some authentication plugins, such as {@code ed25519}, and the channel's client certificate. */
+    private boolean onlyServerCanLogIn(MysqlException rejection, Deadline deadline) {
+        ServerProcess server = local.monitor().server();
+        if (rejection.code() != MysqlException.ACCESS_DENIED || server == null) {
+            return rejection.code() == MysqlConnection.UNKNOWN_PLUGIN;
+        }
+        try (ReconnectingMysqlConnection connection = new ReconnectingMysqlConnection(local.settings())) {
+            return SourceChecker.usesClientCertificate(local.dialect(), connection, server, deadline.half());
+        } catch (MysqlException e) {
+            LOG.debug("reading the channel's client certificate", e);
             return false;
         }
     }
