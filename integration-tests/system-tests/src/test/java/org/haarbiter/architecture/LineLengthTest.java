@@ -26,8 +26,10 @@ class LineLengthTest {
 
     @Test
     void commentsAreWrapped() throws IOException {
-        assertThat(longLines(".java", Pattern.compile(" *(?:/\\*\\*|\\*|//) \\S+ .*"))).isEmpty();
-        assertThat(longLines(".js", Pattern.compile(" *(?:/\\*\\*|\\*|//) \\S+ .*"))).isEmpty();
+        assertThat(longLines(".java", Pattern.compile(" *(?:/\\*\\*|\\*|//) \\S+ .*")))
+                .isEmpty();
+        assertThat(longLines(".js", Pattern.compile(" *(?:/\\*\\*|\\*|//) \\S+ .*")))
+                .isEmpty();
         assertThat(longLines(".sh", Pattern.compile(" *# \\S+ .*"))).isEmpty();
     }
 
