@@ -49,6 +49,9 @@ public final class UnackedCommitTracker {
     private @Nullable Boundary boundary;
     private @Nullable Boundary stored;
 
+    /** True if the last attempt to store the boundary has failed, which has been logged. */
+    private boolean storeFailed;
+
     /** True if the current server process is known to have every commit before the boundary. */
     private boolean verified;
 
@@ -170,8 +173,15 @@ public final class UnackedCommitTracker {
                             Map.of("file", current.file(), "offset", current.offset(), "position", current.position()));
                 }
                 stored = current;
+                storeFailed = false;
             } catch (IOException e) {
-                LOG.debug("cannot write {}", file, e);
+                if (!storeFailed) {
+                    LOG.warn(
+                            "cannot write {}, so a recovery from a power loss may need an operator: {}",
+                            file,
+                            ErrorText.of(e));
+                }
+                storeFailed = true;
             }
         }
     }
