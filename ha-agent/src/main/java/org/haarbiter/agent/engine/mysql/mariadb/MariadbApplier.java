@@ -177,18 +177,20 @@ final class MariadbApplier {
     }
 
     private boolean mayDiscard(FollowRequest request, Backlog backlog, Deadline deadline) {
-        return MariadbFollowPlanner.afterWait(request, backlog) == RelayLogVerdict.DISCARD_SOURCE_HAS_ALL
+        return MariadbFollowPlanner.afterWait(request, backlog) == RelayLogVerdict.DISCARD_IF_SOURCE_WRITABLE
                 && writableSource.passes(request.source(), deadline);
     }
 
     /**
-     * Keeps the unapplied part of a recovered or resumed relay log while its source cannot send it again.
+     * Checks that a repoint may discard the relay log without applying it.
      *
-     * @throws EngineException if it must be kept
+     * @throws EngineException if {@link MariadbFollowPlanner#withoutApplying} needs a writable source, and it is not
      */
-    void requireSourceOfRecoveredRelayLog(FollowRequest request, Positions positions, Deadline deadline)
+    void requireDiscardable(FollowRequest request, ReplicaStatus status, Positions positions, Deadline deadline)
             throws EngineException {
-        if (!hasApplied(positions, relayRecovery.received().toString())
+        boolean recovered = !hasApplied(positions, relayRecovery.received().toString());
+        if (MariadbFollowPlanner.withoutApplying(request, status, recovered)
+                        == RelayLogVerdict.DISCARD_IF_SOURCE_WRITABLE
                 && !writableSource.passes(request.source(), deadline)) {
             throw new EngineException(
                     "the rest of the relay log is discarded only once " + request.source() + " is writable");

@@ -15,8 +15,7 @@ import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
  *
  * <p>Three further cases discard it without a verdict, whatever the source has: the rest of an operator's channel with
  * file positions that takes more than half the timeout; a restart of the receiver while the applier is stopped; and
- * replication metadata that the server cannot read. A relay log that the agent has recovered or resumed is never
- * discarded for the same source until that is writable.
+ * replication metadata that the server cannot read.
  */
 final class MariadbFollowPlanner {
     /** What becomes of the unapplied part of the relay log. Each constant that discards it names the reason. */
@@ -28,8 +27,10 @@ final class MariadbFollowPlanner {
         DISCARD_POSITION_MOVED,
         /** The applier has failed, or is not started for a channel that is about to change. */
         DISCARD_APPLIER_STOPPED,
-        /** The source has every acknowledged write. The caller checks that it is writable, and so can resend them. */
-        DISCARD_SOURCE_HAS_ALL
+        /** The applier runs with a delay. */
+        DISCARD_DELAYED,
+        /** The source has these writes. The caller checks that it is writable, and so can resend them. */
+        DISCARD_IF_SOURCE_WRITABLE
     }
 
     /** Why a wait for the applier has ended before the end of the relay log. */
@@ -93,10 +94,23 @@ final class MariadbFollowPlanner {
         return status.applierRunning() ? RelayLogVerdict.APPLY_UNLESS_DELAYED : RelayLogVerdict.DISCARD_APPLIER_STOPPED;
     }
 
+    /**
+     * The verdict on a relay log that a repoint does not apply, because the applier is stopped or delayed.
+     *
+     * @param recovered true if the agent has recovered or resumed the relay log, and a part of that is unapplied. The
+     *     source may have failed at the same time as this server
+     */
+    static RelayLogVerdict withoutApplying(FollowRequest request, ReplicaStatus status, boolean recovered) {
+        if (recovered && request.source().equals(status.source())) {
+            return RelayLogVerdict.DISCARD_IF_SOURCE_WRITABLE;
+        }
+        return status.applierRunning() ? RelayLogVerdict.DISCARD_DELAYED : RelayLogVerdict.DISCARD_APPLIER_STOPPED;
+    }
+
     /** The verdict on what a repoint has not been able to apply. If that is kept, the repoint fails. */
     static RelayLogVerdict afterWait(FollowRequest request, Backlog backlog) {
         return request.sourceHasAll() && backlog != Backlog.PROGRESSING
-                ? RelayLogVerdict.DISCARD_SOURCE_HAS_ALL
+                ? RelayLogVerdict.DISCARD_IF_SOURCE_WRITABLE
                 : RelayLogVerdict.KEEP;
     }
 

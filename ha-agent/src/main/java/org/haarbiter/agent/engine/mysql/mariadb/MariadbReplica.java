@@ -288,8 +288,8 @@ final class MariadbReplica {
                     status.received().toString(),
                     !source.equals(initialStatus.source()),
                     deadline);
-        } else if (source.equals(initialStatus.source())) {
-            applier.requireSourceOfRecoveredRelayLog(change.request(), positions, deadline);
+        } else {
+            applier.requireDiscardable(change.request(), initialStatus, positions, deadline);
         }
         if (!newChannel) {
             positions = applier.stop(operation, deadline);

@@ -54,13 +54,30 @@ class MariadbFollowPlannerTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
+            # sameSource | applier | recovered | verdict
+            true         | RUNNING | true      | DISCARD_IF_SOURCE_WRITABLE
+            true         | FAILED  | true      | DISCARD_IF_SOURCE_WRITABLE
+            true         | RUNNING | false     | DISCARD_DELAYED
+            true         | STOPPED | false     | DISCARD_APPLIER_STOPPED
+            false        | RUNNING | true      | DISCARD_DELAYED
+            false        | STOPPED | true      | DISCARD_APPLIER_STOPPED
+            """)
+    void recoveredRelayLogIsKeptUntilItsSourceIsWritable(
+            boolean sameSource, Applier applier, boolean recovered, RelayLogVerdict verdict) {
+        FollowRequest request = new FollowRequest(sameSource ? SOURCE : OTHER_SOURCE, true);
+        assertThat(MariadbFollowPlanner.withoutApplying(request, status(ReceiverState.STOPPED, applier), recovered))
+                .isEqualTo(verdict);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
             # sourceHasAll | backlog       | verdict
             false          | PROGRESSING   | KEEP
             false          | STUCK         | KEEP
             false          | TABLE_REBUILD | KEEP
             true           | PROGRESSING   | KEEP
-            true           | STUCK         | DISCARD_SOURCE_HAS_ALL
-            true           | TABLE_REBUILD | DISCARD_SOURCE_HAS_ALL
+            true           | STUCK         | DISCARD_IF_SOURCE_WRITABLE
+            true           | TABLE_REBUILD | DISCARD_IF_SOURCE_WRITABLE
             """)
     void runningApplierIsInterruptedOnlyIfTheSourceHasAll(
             boolean sourceHasAll, Backlog backlog, RelayLogVerdict verdict) {
