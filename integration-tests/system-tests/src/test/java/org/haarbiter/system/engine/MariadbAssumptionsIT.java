@@ -4,6 +4,7 @@ import org.haarbiter.testkit.server.MariadbServer;
 import org.haarbiter.testkit.server.ServerSpec;
 import org.haarbiter.testkit.server.SqlServer;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 
 @Tag("engines")
 class MariadbAssumptionsIT extends RealServerAssumptions {
@@ -15,5 +16,10 @@ class MariadbAssumptionsIT extends RealServerAssumptions {
     @Override
     SqlServer newServer(ServerSpec spec) {
         return new MariadbServer(spec);
+    }
+
+    @Test
+    void restoreIsNotTakenForCrashRecovery() throws Exception {
+        checkRestoreIsNotTakenForCrashRecovery();
     }
 }

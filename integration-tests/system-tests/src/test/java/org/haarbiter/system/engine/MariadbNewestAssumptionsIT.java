@@ -5,6 +5,7 @@ import org.haarbiter.testkit.server.MariadbServer;
 import org.haarbiter.testkit.server.ServerSpec;
 import org.haarbiter.testkit.server.SqlServer;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 
 @Tag("engines")
 class MariadbNewestAssumptionsIT extends RealServerAssumptions {
@@ -16,5 +17,10 @@ class MariadbNewestAssumptionsIT extends RealServerAssumptions {
     @Override
     SqlServer newServer(ServerSpec spec) {
         return new MariadbServer(spec, ServerBinaries.newestMariadb());
+    }
+
+    @Test
+    void restoreIsNotTakenForCrashRecovery() throws Exception {
+        checkRestoreIsNotTakenForCrashRecovery();
     }
 }

@@ -27,6 +27,7 @@ import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.sim.AssumptionContract;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ServerBinaries;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.haarbiter.testkit.server.MariadbServer;
 import org.haarbiter.testkit.server.ReplicatedGroup;
 import org.haarbiter.testkit.server.ServerSpec;
@@ -41,6 +42,7 @@ import org.jspecify.annotations.Nullable;
 final class RealServers implements AssumptionContract.Servers, AutoCloseable {
     private static final Duration PAUSE = Duration.ofMillis(700);
 
+    private final Path workDir;
     private final ReplicatedGroup<SqlServer> group;
     private final List<EngineNode<SqlServer>> nodes = new ArrayList<>();
     private final EngineNode<SqlServer> primary;
@@ -51,6 +53,7 @@ final class RealServers implements AssumptionContract.Servers, AutoCloseable {
 
     /** Starts the servers at the addresses {@code addressPrefix + 1} to 3. */
     RealServers(Path workDir, String addressPrefix, Function<ServerSpec, SqlServer> factory) throws IOException {
+        this.workDir = workDir;
         group = ReplicatedGroup.start(
                 IntStream.rangeClosed(1, 3)
                         .mapToObj(i -> ServerSpec.of("db-" + i, new HostPort(addressPrefix + i, 24_316), i, workDir))
@@ -76,8 +79,7 @@ final class RealServers implements AssumptionContract.Servers, AutoCloseable {
             primary.write(nextId++);
             await("the commits", () -> clients.stream().noneMatch(Process::isAlive));
         }
-        primary.engine.promote(new PromoteRequest(++epoch, "", 1), () -> true, EngineNode.TIMEOUT);
-        primary.engine.finishPromotion(EngineNode.TIMEOUT);
+        promote();
         follow(1, true);
         follow(2, true);
         clients.clear();
@@ -89,6 +91,41 @@ final class RealServers implements AssumptionContract.Servers, AutoCloseable {
             seal(replica);
         }
         return this;
+    }
+
+    void promote() throws EngineException {
+        primary.engine.promote(new PromoteRequest(++epoch, "", 1), () -> true, EngineNode.TIMEOUT);
+        primary.engine.finishPromotion(EngineNode.TIMEOUT);
+    }
+
+    /** Crashes the primary, copies its files, and starts it again. Returns the copy. */
+    Path takeSnapshot() throws IOException, EngineException {
+        Path snapshot = workDir.resolve("snapshot");
+        restartAfterCopy(primary.server.dataDir(), snapshot);
+        return snapshot;
+    }
+
+    /** Crashes the primary, and starts it on these files. Its agent keeps its state. */
+    void restore(Path snapshot) throws IOException, EngineException {
+        restartAfterCopy(snapshot, primary.server.dataDir());
+    }
+
+    private void restartAfterCopy(Path from, Path to) throws IOException, EngineException {
+        String instance = probe(0).instance();
+        primary.server.kill9();
+        primary.server.awaitExit(EngineNode.TIMEOUT);
+        WorkDirectories.delete(Files.createDirectories(to));
+        ServerBinaries.run("cp", "-a", from.toString(), to.toString());
+        primary.server.start();
+        sealRestarted(0, instance);
+    }
+
+    /** True if the state directory of the primary's agent has this file. */
+    boolean hasStateFile(String name) {
+        return Files.exists(SqlContract.defaultSettings(primary.server, workDir)
+                .rebuild()
+                .stateDirectory()
+                .resolve(name));
     }
 
     @Override
@@ -189,9 +226,13 @@ final class RealServers implements AssumptionContract.Servers, AutoCloseable {
 
     @Override
     public void crashAndRestart(int member) throws IOException, EngineException {
-        EngineNode<SqlServer> node = nodes.get(member);
         String instance = probe(member).instance();
-        node.server.restart();
+        nodes.get(member).server.restart();
+        sealRestarted(member, instance);
+    }
+
+    private void sealRestarted(int member, String instance) throws EngineException {
+        EngineNode<SqlServer> node = nodes.get(member);
         node.await(
                 "its restart",
                 obs -> obs.state() == ServerState.RUNNING && !obs.instance().equals(instance));
