@@ -37,7 +37,6 @@ final class MysqlConnectivityCheck {
     private static final int ACCOUNT_LOCKED = 3118;
     private static final int MARIADB_ACCOUNT_LOCKED = 4151;
     private static final int OFFLINE_MODE = 3032;
-    private static final int SECURE_TRANSPORT_REQUIRED = 3159;
 
     /** Matches the REPLICATION SLAVE privilege, but not REPLICATION SLAVE ADMIN. */
     private static final Pattern REPLICATION_GRANT =
@@ -137,7 +136,7 @@ final class MysqlConnectivityCheck {
                                 + (settings.replicationAccount().isManaged()
                                         ? "check that member's agent, which creates the account"
                                         : "run ALTER USER, or fix replication-credentials-file"));
-                    case SECURE_TRANSPORT_REQUIRED ->
+                    case MysqlException.SECURE_TRANSPORT_REQUIRED ->
                         ConnectivityFailure.rejected(
                                 account + " cannot log in to the source without TLS: set replication-tls");
                     default ->

@@ -135,6 +135,9 @@ public final class LocalServer {
                     // The server or the account may require encryption.
                     return TcpSessions.open(server, SourceTlsVerifier.encryptOnly(mariadb), account, deadline);
                 } catch (MysqlException encrypted) {
+                    if (e.code() == MysqlException.SECURE_TRANSPORT_REQUIRED) {
+                        throw encrypted;
+                    }
                     e.addSuppressed(encrypted);
                     throw e;
                 }

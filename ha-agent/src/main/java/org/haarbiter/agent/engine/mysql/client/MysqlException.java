@@ -14,6 +14,9 @@ public final class MysqlException extends Exception {
     /** The error code for a wrong password or an unknown account. */
     public static final int ACCESS_DENIED = 1045;
 
+    /** The error code for a connection without TLS while {@code require_secure_transport} is on. */
+    public static final int SECURE_TRANSPORT_REQUIRED = 3159;
+
     /** The error codes for a rejected account: access denied, an expired password, or a locked account. */
     public static final Set<Integer> ACCOUNT_ERRORS = Set.of(ACCESS_DENIED, 1820, 1862, 3118, 4151);
 
