@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Objects;
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.FollowRequest.SourceEvidence;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.ReplicationThreads;
@@ -486,10 +487,10 @@ final class Reconciler {
         }
         HostPort source = replica.source();
         boolean sameSource = source.equals(server.source());
-        boolean sourceHasAll = replica.primaryPosition() != null;
+        SourceEvidence evidence = sourceEvidence(replica);
         ReplicationThreads keep = externalStops.settled().intersect(mayStayStopped(replica, sameSource, nowNanos));
         ReplicationThreads kept = keep.intersect(externalStops.stopped(server, fullResponseNanos));
-        if (!sameSource && !sourceHasAll) {
+        if (!sameSource && evidence == SourceEvidence.NONE) {
             if (kept != ReplicationThreads.NONE) {
                 // The change of source would discard the relay log.
                 return null;
@@ -509,7 +510,18 @@ final class Reconciler {
         return converged || isBeingRestarted(server, goal)
                 ? null
                 : new Step.Follow(
-                        goal.epoch(), new FollowRequest(source, replica.sendsAcks(), reconnect, sourceHasAll, keep));
+                        goal.epoch(), new FollowRequest(source, replica.sendsAcks(), reconnect, evidence, keep));
+    }
+
+    /** The primary's position comes from its last report, however old. Only a barrier comes from a later probe. */
+    private SourceEvidence sourceEvidence(RoleGoal.Replica replica) {
+        if (replica.primaryPosition() == null) {
+            return SourceEvidence.NONE;
+        }
+        boolean probedSince = replica.barrier() != null && heartbeats.isGoalForCurrentData();
+        return probedSince || (completeness.isComplete() && completeness.startConfirmed())
+                ? SourceEvidence.CURRENT
+                : SourceEvidence.EARLIER;
     }
 
     /** The threads that the group can do without. */

@@ -10,16 +10,33 @@ import org.haarbiter.common.model.HostPort;
  *     ack once the request has succeeded
  * @param reconnect true if an existing connection must be replaced, because the source's host name has moved or the TLS
  *     options have changed
- * @param sourceHasAll true if the source is known to have applied every acknowledged write. Until then the replica
- *     discards nothing that it has received, because that may be the last other copy
+ * @param evidence what the leader knows of the source
  * @param keepStopped the threads that must not be started if they are stopped without an error. With another source, a
- *     stopped applier's relay log is discarded, so this requires {@code sourceHasAll}
+ *     stopped applier's relay log is discarded, so this requires {@link #sourceHasAll}
  */
 public record FollowRequest(
-        HostPort source, boolean sendsAcks, boolean reconnect, boolean sourceHasAll, ReplicationThreads keepStopped) {
+        HostPort source,
+        boolean sendsAcks,
+        boolean reconnect,
+        SourceEvidence evidence,
+        ReplicationThreads keepStopped) {
+    /** When the leader has last seen the source as the writable primary. */
+    public enum SourceEvidence {
+        NONE,
+        /** Perhaps before this server restarted or lost data. The same event may have hit the source. */
+        EARLIER,
+        /** While this server had its current process and data. */
+        CURRENT
+    }
+
     /** A request that starts both threads. */
     public FollowRequest(HostPort source, boolean sendsAcks, boolean reconnect, boolean sourceHasAll) {
-        this(source, sendsAcks, reconnect, sourceHasAll, ReplicationThreads.NONE);
+        this(
+                source,
+                sendsAcks,
+                reconnect,
+                sourceHasAll ? SourceEvidence.CURRENT : SourceEvidence.NONE,
+                ReplicationThreads.NONE);
     }
 
     /** A request for a writable source. */
@@ -29,5 +46,13 @@ public record FollowRequest(
     /** A request that keeps an existing connection to the source. */
     public FollowRequest(HostPort source, boolean sendsAcks) {
         this(source, sendsAcks, false);
+    }
+
+    /**
+     * True if the source is known to have applied every acknowledged write. Until then the replica discards nothing
+     * that it has received, because that may be the last other copy.
+     */
+    public boolean sourceHasAll() {
+        return evidence != SourceEvidence.NONE;
     }
 }

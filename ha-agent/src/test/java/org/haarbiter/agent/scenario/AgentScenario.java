@@ -13,6 +13,7 @@ import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.core.Step;
 import org.haarbiter.agent.daemon.HealthChecks;
 import org.haarbiter.agent.engine.EngineCapabilities;
+import org.haarbiter.agent.engine.FollowRequest.SourceEvidence;
 import org.haarbiter.agent.engine.ReplicationThreads;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.HostPort;
@@ -579,7 +580,8 @@ final class AgentScenario {
                             ? ""
                             : ", keeps " + kept.name().toLowerCase(Locale.ROOT) + " stopped")
                     + (follow.request().sendsAcks() ? ", sends acks" : "")
-                    + (follow.request().reconnect() ? ", reconnects" : "");
+                    + (follow.request().reconnect() ? ", reconnects" : "")
+                    + (follow.request().evidence() == SourceEvidence.EARLIER ? ", source last seen earlier" : "");
         }
         if (step instanceof Step.Seal seal
                 && seal.keepsCommits()

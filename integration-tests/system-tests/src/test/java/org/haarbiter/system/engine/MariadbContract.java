@@ -33,6 +33,7 @@ import java.util.stream.Stream;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.FollowRequest.SourceEvidence;
 import org.haarbiter.agent.engine.ManagedAccounts;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
@@ -1033,7 +1034,7 @@ abstract class MariadbContract extends SqlContract {
     }
 
     @Test
-    void relayLogIsDiscardedForSourceWhoseAccountOnlyTheServerCanUse() throws Exception {
+    void relayLogIsDiscardedOnCurrentEvidenceIfOnlyTheServerCanLogIn() throws Exception {
         startReplicatingPair();
         EngineNode<SqlServer> source = nodes.get(0);
         EngineNode<SqlServer> replica = nodes.get(1);
@@ -1049,6 +1050,10 @@ abstract class MariadbContract extends SqlContract {
                 "ALTER USER " + TestAccount.REPLICATION.user() + " IDENTIFIED VIA ed25519 USING PASSWORD('"
                         + TestAccount.REPLICATION.password() + "')");
 
+        FollowRequest outdated = new FollowRequest(
+                source.server.address(), true, false, SourceEvidence.EARLIER, ReplicationThreads.NONE);
+        assertThatThrownBy(() -> replica.engine.follow(outdated, Duration.ofSeconds(4)))
+                .hasMessageContaining("is discarded only once");
         replica.engine.follow(new FollowRequest(source.server.address(), true), Duration.ofSeconds(10));
 
         assertThat(defaultChannelValue(replica.server, "Using_Gtid")).isEqualTo("Slave_Pos");
@@ -1629,8 +1634,8 @@ abstract class MariadbContract extends SqlContract {
         List<EngineNode<SqlServer>> joined = startJoinedGroup();
         EngineNode<SqlServer> replica = joined.get(1);
         ManagedAccounts accounts = accountsOf(replica);
-        FollowRequest follow =
-                new FollowRequest(joined.get(0).server.address(), true, true, true, ReplicationThreads.BOTH);
+        FollowRequest follow = new FollowRequest(
+                joined.get(0).server.address(), true, true, SourceEvidence.CURRENT, ReplicationThreads.BOTH);
         replica.server.executeAsRoot(
                 "STOP SLAVE",
                 "CHANGE MASTER TO MASTER_DELAY=3600, MASTER_USER='ha_repl_0000000001', MASTER_PASSWORD='first'",

@@ -40,6 +40,7 @@ import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.FollowRequest.SourceEvidence;
 import org.haarbiter.agent.engine.ManagedAccounts;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
@@ -382,7 +383,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         Path relayLog = replica.server.dataDir().resolve(replicaStatus(replica.server, "Relay_Log_File"));
         byte[] received = Files.readAllBytes(relayLog);
         replica.engine.follow(
-                new FollowRequest(primary.server.address(), false, false, true, ReplicationThreads.BOTH),
+                new FollowRequest(
+                        primary.server.address(), false, false, SourceEvidence.CURRENT, ReplicationThreads.BOTH),
                 EngineNode.TIMEOUT);
         Observation async = replica.await("receiving", Observation::receiving);
         assertThat(async.sendsAcks()).isFalse();

@@ -178,7 +178,7 @@ final class MariadbApplier {
 
     private boolean mayDiscard(FollowRequest request, Backlog backlog, Deadline deadline) {
         return MariadbFollowPlanner.afterWait(request, backlog) == RelayLogVerdict.DISCARD_IF_SOURCE_WRITABLE
-                && writableSource.passes(request.source(), deadline);
+                && writableSource.passes(request, deadline);
     }
 
     /**
@@ -191,7 +191,7 @@ final class MariadbApplier {
         boolean recovered = !hasApplied(positions, relayRecovery.received().toString());
         if (MariadbFollowPlanner.withoutApplying(request, status, recovered)
                         == RelayLogVerdict.DISCARD_IF_SOURCE_WRITABLE
-                && !writableSource.passes(request.source(), deadline)) {
+                && !writableSource.passes(request, deadline)) {
             throw new EngineException(
                     "the rest of the relay log is discarded only once " + request.source() + " is writable");
         }

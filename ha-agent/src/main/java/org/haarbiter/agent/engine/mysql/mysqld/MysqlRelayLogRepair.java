@@ -48,7 +48,7 @@ final class MysqlRelayLogRepair {
 
     boolean mayDiscard(FollowRequest request, int error, Deadline deadline) {
         return MysqlFollowPlanner.afterError(request, error, discarded) == RelayLogVerdict.DISCARD_IF_SOURCE_WRITABLE
-                && writableSource.passes(request.source(), deadline);
+                && writableSource.passes(request, deadline);
     }
 
     /** Deletes a relay log that a crash has damaged. The source sends its transactions again. */

@@ -1,6 +1,8 @@
 package org.haarbiter.agent.engine.mysql.replication;
 
 import java.io.IOException;
+import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.FollowRequest.SourceEvidence;
 import org.haarbiter.agent.engine.mysql.checks.SourceChecker;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
@@ -31,15 +33,19 @@ public final class WritableSourceCheck {
 
     /**
      * Logs in as a replica, for at most half the remaining time. False, with a warning, if that fails. If only the
-     * server can use the account, the source's rejection shows that it is alive, and the goal must show the rest.
+     * server can use the account, the source's rejection shows that it is alive, and the leader must have seen it
+     * writable since this server's restart. Otherwise the source may have restarted too, and lost those writes.
      */
-    public boolean passes(HostPort source, Deadline deadline) {
+    public boolean passes(FollowRequest request, Deadline deadline) {
+        HostPort source = request.source();
         Deadline halfDeadline = deadline.half();
         try (MysqlConnection session =
                 local.openRemoteSession(source, local.settings().replication(), halfDeadline)) {
             return session.run(isWritable, halfDeadline);
         } catch (IOException | MysqlException e) {
-            if (e instanceof MysqlException rejection && onlyServerCanLogIn(rejection, deadline)) {
+            if (request.evidence() == SourceEvidence.CURRENT
+                    && e instanceof MysqlException rejection
+                    && onlyServerCanLogIn(rejection, deadline)) {
                 return true;
             }
             LOG.warn("keeping the relay log, because {} is unavailable: {}", source, ErrorText.of(e));
