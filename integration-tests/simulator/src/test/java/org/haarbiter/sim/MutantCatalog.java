@@ -763,6 +763,11 @@ final class MutantCatalog {
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
             scenarioMutant(
+                    "a restarted primary waits for the acks of a lost site whose members cannot rejoin",
+                    master("rules/acks/SyncSetPlanner"),
+                    "candidate.equals(group.primary()) && !group.commitsWait()",
+                    "false"),
+            scenarioMutant(
                     "a failover waits for ever for a commit that crash recovery has removed",
                     master("rules/selection/LosslessProof"),
                     "&& position.covers(member.received())) {",

@@ -14,6 +14,7 @@ import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.InitialAcks;
 import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.policy.NoSyncReplicaPolicy;
 import org.jspecify.annotations.Nullable;
@@ -144,17 +145,24 @@ public final class SyncSetPlanner {
                 && !primary.wasRestarted(group);
         TreeMap<String, AckRole> roles = new TreeMap<>();
         for (Member replica : replicas) {
-            boolean mayAck = (keepsSyncSet && group.isInSyncSet(replica.name()))
-                    || mayAckAlready(group, replica, sealed.contains(snapshot.reportOf(replica.name())));
+            boolean isSealed =
+                    sealed.stream().anyMatch(other -> other.report().member().equals(replica.name()));
+            boolean mayAck =
+                    (keepsSyncSet && group.isInSyncSet(replica.name())) || mayAckAlready(group, replica, isSealed);
             roles.put(
                     replica.name(), chosen.contains(replica) ? AckRole.SYNC : mayAck ? AckRole.LEAVING : AckRole.ASYNC);
         }
+        // A restart must not block a primary that has been writing without the lost site. Members of that site which
+        // have returned, but not rejoined, may need an operator's rebuild.
+        boolean wroteWithoutAcks = candidate.equals(group.primary()) && !group.commitsWait();
         // After a recent partition, no heartbeat is overdue until the silence has lasted as long.
         String lostSite = chosen.isEmpty()
                 ? lostOtherSite(
                         group,
                         group.member(candidate).site(),
-                        member -> snapshot.isSilent(member) || !snapshot.isFresh(member))
+                        member -> snapshot.isSilent(member)
+                                || !snapshot.isFresh(member)
+                                || (wroteWithoutAcks && group.member(member).status() == MembershipStatus.OUT_OF_SYNC))
                 : null;
         return new InitialAcks(roles, lostSite == null ? "" : lostSite);
     }
