@@ -763,6 +763,11 @@ final class MutantCatalog {
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
             scenarioMutant(
+                    "the required acks of a silent primary are lowered",
+                    master("rules/acks/SemiSyncRules"),
+                    "if (snapshot.isSilent(group.primary()))",
+                    "if (false)"),
+            scenarioMutant(
                     "a restarted primary waits for the acks of a lost site whose members cannot rejoin",
                     master("rules/acks/SyncSetPlanner"),
                     "candidate.equals(group.primary()) && !group.commitsWait()",

@@ -48,6 +48,10 @@ public final class SemiSyncRules {
                 ? report.syncReplicas() + " sync replica(s) attached, " + required + " required, for "
                         + DurationFormat.format(shortfallNanos / 1_000_000)
                 : "a commit has waited " + DurationFormat.format(report.waitingMillis()) + " for an acknowledgement";
+        // The timeouts below also pass while a dead primary is silent. Fewer acks would then only weaken the proof.
+        if (snapshot.isSilent(group.primary())) {
+            return new Skip(evidence + "; but the next heartbeat of " + group.primary() + " is overdue");
+        }
         String lostSite = lostSite(snapshot, primary, timeoutNanos);
         if (lostSite != null) {
             return degrade(snapshot, "site " + lostSite + " is lost, and no other replica is left; " + evidence);
