@@ -197,6 +197,20 @@ class InspectIT {
         assertThat(inspect(PASSWORD, url).out()).contains("ADOPTION_SLOWS_COMMITS", "3.0 ms");
     }
 
+    @Test
+    void warnsOfAnAsynchronousReplicaThatFlushesEveryEvent() throws Exception {
+        SqlServer server = start(MariadbServer::new, "127.0.0.2:23952", "sync_relay_log=1");
+        server.enableWritesManually();
+        server.executeAsRoot(documented("MariaDB").toArray(String[]::new));
+        String url = "mariadb://reader@" + server.address();
+        assertThat(inspect(PASSWORD, url).out()).doesNotContain("SLOWS_COMMITS");
+
+        server.executeAsRoot(
+                "SET GLOBAL rpl_semi_sync_slave_enabled=OFF",
+                "CHANGE MASTER TO MASTER_HOST='127.0.0.2', MASTER_PORT=1");
+        assertThat(inspect(PASSWORD, url).out()).contains("ADOPTION_SLOWS_COMMITS", "sync_relay_log=1");
+    }
+
     private Path queryLog(DatabaseServer server) {
         return directory.resolve(server.name() + ".log");
     }

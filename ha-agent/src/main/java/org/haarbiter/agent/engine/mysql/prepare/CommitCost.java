@@ -13,11 +13,14 @@ import org.jspecify.annotations.Nullable;
  * @param changes the server's adoption plan
  * @param commitsPerSecond the highest rate that was seen
  * @param measuredFlushMillis the time of one flush; null if it is unknown
+ * @param flushesEachEvent true for an asynchronous replica with {@code sync_relay_log=1}, whose flushes will delay its
+ *     acks. Its own commit rate does not show the primary's, because those flushes limit it
  */
 public record CommitCost(
         List<ServerChange> changes,
         double commitsPerSecond,
-        @Nullable Double measuredFlushMillis) {
+        @Nullable Double measuredFlushMillis,
+        boolean flushesEachEvent) {
     /** Typical of network block storage. */
     private static final double ASSUMED_FLUSH_MILLIS = 1;
 
@@ -57,6 +60,14 @@ public record CommitCost(
 
     /** The warning; null if the changes are cheap. */
     public @Nullable Problem problem() {
+        if (flushesEachEvent) {
+            return Problem.warning(
+                    ProblemCode.ADOPTION_SLOWS_COMMITS,
+                    "This replica has sync_relay_log=1, so it flushes after every event. After the adoption, commits"
+                            + " wait for that: with 1 ms for a flush, the group gets fewer than 200 commits a second.",
+                    "Set sync_relay_log=10000, unless the group must survive a power loss of all hosts without its"
+                            + " primary's disk.");
+        }
         double flushMillis = measuredFlushMillis == null ? ASSUMED_FLUSH_MILLIS : measuredFlushMillis;
         double addedMillis = addedFlushes(changes) * flushMillis;
         if (commitsPerSecond * addedMillis < EXPENSIVE_MILLIS_PER_SECOND) {
@@ -78,13 +89,14 @@ public record CommitCost(
                 "Try the new values yourself before the adoption, and watch the application's latency.");
     }
 
-    /** The changes, with any warning as the reason of the first one that adds a flush. */
+    /** The changes, with any warning as the reason of the first one that adds a flush, or else of the first. */
     List<ServerChange> annotatedChanges() {
         Problem problem = problem();
-        if (problem == null) {
+        if (problem == null || changes.isEmpty()) {
             return changes;
         }
-        String setting = flushingSettings().get(0);
+        String setting =
+                flushesEachEvent ? changes.get(0).setting() : flushingSettings().get(0);
         return changes.stream()
                 .map(change -> change.setting().equals(setting)
                         ? change.withReason("Warning: " + problem.message() + " " + problem.remedy())

@@ -58,7 +58,10 @@ public final class CommitCostMeter {
             SqlServerState server, List<ServerChange> changes, MysqlConnection session, Deadline deadline)
             throws MysqlException {
         if (server.isReplica() || CommitCost.addedFlushes(changes) == 0) {
-            return new CommitCost(changes, 0, null);
+            boolean flushesEachEvent = server.isReplica()
+                    && server.variable("sync_relay_log").equals("1")
+                    && !server.isOn(server.semiSync("replica_enabled"));
+            return new CommitCost(changes, 0, null, flushesEachEvent);
         }
         if (previous == null) {
             sample(server, session, deadline);
@@ -69,7 +72,7 @@ public final class CommitCostMeter {
         if (flushMillis == null && peakRate > IDLE_COMMITS_PER_SECOND) {
             flushMillis = dataDirectory == null ? queryFlushMillis(session, deadline) : timeFlush(dataDirectory);
         }
-        return new CommitCost(changes, peakRate, flushMillis);
+        return new CommitCost(changes, peakRate, flushMillis, false);
     }
 
     private void sample(SqlServerState server, MysqlConnection session, Deadline deadline) throws MysqlException {

@@ -28,7 +28,7 @@ class CommitCostTest {
                 .map(parts -> new ServerChange(parts[0], parts[1], parts[2], ServerChange.Method.ONLINE, 1, ""))
                 .toList();
 
-        List<ServerChange> annotated = new CommitCost(changes, rate, flushMillis).annotatedChanges();
+        List<ServerChange> annotated = new CommitCost(changes, rate, flushMillis, false).annotatedChanges();
 
         if (warning == null) {
             assertThat(annotated).isEqualTo(changes);
