@@ -106,6 +106,12 @@ public final class LoopbackDisk implements AutoCloseable {
         Shell.run(List.of("sync", "--file-system", directory.toString()), "");
     }
 
+    /** True if this text is on the device, and not only in the file system's cache. */
+    public boolean hasStored(String text) throws IOException {
+        return !Shell.run(List.of("sh", "-c", "grep -alF -e \"$0\" \"$1\" || [ $? = 1 ]", text, image.toString()), "")
+                .isBlank();
+    }
+
     /** Discards whatever has not been flushed or written back. All access fails until {@link #powerOn}. */
     public void powerOff() throws IOException {
         if (failed) {
