@@ -24,7 +24,6 @@ import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.haarbiter.testkit.server.SqlServer;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -52,15 +51,7 @@ class PowerLossIT {
     void groupWaitsForItsPrimaryUnlessReplicasFlushEveryEvent(Engine engine) throws Exception {
         try (TestCluster cluster = open(engine)) {
             SqlServer primary = writeAndCutPower(cluster, 10);
-            for (SqlServer replica : others(cluster, primary)) {
-                powerOn(cluster, replica);
-            }
-            Polling.await("the failover is blocked", TIMEOUT)
-                    .untilAsserted(() -> assertThat(HactlRunner.capture(cluster, "why", TestCluster.GROUP)
-                                    .out()
-                                    .replaceAll("\\s+", " "))
-                            .containsPattern("may have lost some, \\S+ may have lost some")
-                            .contains("any write that only " + primary.name() + " has"));
+            awaitBlockedFailover(cluster, primary);
             powerOn(cluster, primary);
             cluster.api().awaitRecovered(TestCluster.GROUP, MEMBERS, TIMEOUT);
             assertThat(hasRow(cluster.awaitSteady(TIMEOUT), 10)).isTrue();
@@ -95,11 +86,40 @@ class PowerLossIT {
         assertThat(lastLoss(cluster)).isEqualTo(DataLoss.NONE);
     }
 
-    @Test
-    void mutantThatTrustsARebootedReplicaLosesTheWrite(@TempDir Path mutant) throws Exception {
+    @ParameterizedTest
+    @EnumSource(names = {"MARIADB", "MYSQL"})
+    void forcedFailoverWithoutThePrimarysDiskIsNotCalledLossless(Engine engine) throws Exception {
+        try (TestCluster cluster = open(engine)) {
+            SqlServer primary = writeAndCutPower(cluster, 10);
+            awaitBlockedFailover(cluster, primary);
+            assertThat(HactlRunner.run(
+                            cluster, "failover", TestCluster.GROUP, "--accept-data-loss", "--yes", "--reason=a test"))
+                    .isZero();
+            assertThat(hasRow(awaitSuccessor(cluster, primary), 10)).isFalse();
+            assertThat(lastLoss(cluster).mayLoseWrites()).isTrue();
+        }
+        WorkDirectories.delete(workDir);
+    }
+
+    /** Powers on the replicas only. */
+    private static void awaitBlockedFailover(TestCluster cluster, SqlServer primary) throws Exception {
+        for (SqlServer replica : others(cluster, primary)) {
+            powerOn(cluster, replica);
+        }
+        Polling.await("the failover is blocked", TIMEOUT)
+                .untilAsserted(() -> assertThat(HactlRunner.capture(cluster, "why", TestCluster.GROUP)
+                                .out()
+                                .replaceAll("\\s+", " "))
+                        .containsPattern("may have lost some, \\S+ may have lost some")
+                        .contains("any write that only " + primary.name() + " has"));
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"MARIADB", "MYSQL"})
+    void mutantThatTrustsARebootedReplicaLosesTheWrite(Engine engine, @TempDir Path mutant) throws Exception {
         MutatedCheckout.create(
                 mutant, MutantRunner.classesOf("a new agent trusts the relay log of a replica that has lost power"));
-        try (TestCluster cluster = open(Engine.MYSQL)) {
+        try (TestCluster cluster = open(engine)) {
             SqlServer primary = writeAndCutPower(cluster, 10);
             for (SqlServer replica : others(cluster, primary)) {
                 cluster.disks().powerOn(replica.name());
