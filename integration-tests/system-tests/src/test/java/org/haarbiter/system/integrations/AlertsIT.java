@@ -63,6 +63,7 @@ class AlertsIT {
         prometheus.awaitValue("sum(up{job='ha-agent'})", up -> up == 6);
         prometheus.awaitValue("count(up)", targets -> targets == 9);
         prometheus.awaitValue("max(ha_group_candidates)", candidates -> candidates == 2);
+        prometheus.awaitValue("max(ha_group_failover_estimate_seconds)", seconds -> seconds < 1);
         prometheus.awaitValue(
                 "max(ha_lease_remaining_seconds)",
                 seconds -> seconds > 0 && seconds * 1_000 <= TestClusterSpec.LONG_LEASE_MILLIS);

@@ -54,7 +54,7 @@ abstract class SqlAdoptionContract {
     private static final Pattern PREPARED =
             Pattern.compile("(binlog_format|log_\\w+_updates|gtid_|enforce_gtid|sync_|innodb_flush|"
                     + "(super_)?read_only|offline_mode|skip_\\w+_start|rpl_semi|init_rpl|\\w+_net_timeout|event_sch|plugin_load|"
-                    + "skip_ssl|max_relay_log_size|performance_schema_(error_size|instrument)).*");
+                    + "\\w+_parallel_|skip_ssl|max_relay_log_size|performance_schema_(error_size|instrument)).*");
 
     private static final Pattern POSITION = Pattern.compile("gtid_(.*_pos|binlog_state|executed|purged|owned)");
     private static final Pattern CHANNEL_OPTION = Pattern.compile(
@@ -93,7 +93,12 @@ abstract class SqlAdoptionContract {
 
     @Test
     void mariadbIsRestoredAfterFailover() throws Exception {
-        startGroup("maria", 1, Engine.MARIADB, this::newMariadb, List.of("", "", "skip_log_bin"));
+        startGroup(
+                "maria",
+                1,
+                Engine.MARIADB,
+                this::newMariadb,
+                List.of("", "slave_parallel_threads=3\nsync_relay_log=1", "skip_log_bin"));
         primary()
                 .executeAsRoot(
                         "SET GLOBAL event_scheduler=ON",
@@ -110,6 +115,11 @@ abstract class SqlAdoptionContract {
         try (StickyWriter writer = startAgentsAndWriter()) {
             transition("adopt", writer);
             SqlServer crashed = awaitSteady();
+            assertThat(servers)
+                    .extracting(server ->
+                            server.queryAsRoot("SELECT CONCAT(@@slave_parallel_threads, ' ', @@sync_relay_log)"))
+                    .as("only an applier that the operator has not tuned is changed")
+                    .containsExactly("16 10000", "3 1", "16 10000");
             failOver(writer);
             transition("release", writer);
             // Its open sessions have the ID that replaced the configured one, so the release must keep that.
