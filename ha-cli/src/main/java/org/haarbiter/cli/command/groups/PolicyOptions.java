@@ -28,7 +28,7 @@ final class PolicyOptions {
             names = "--max-lag-transactions",
             paramLabel = "N",
             description =
-                    "With --durability bounded, the maximum number of transactions that a candidate may be missing; 0 for no limit.")
+                    "With --durability bounded, the maximum number of transactions (Redis: bytes) that a candidate may be missing; 0 for no limit.")
     private @Nullable Long maxLagTransactions;
 
     @Option(
