@@ -8,7 +8,8 @@ import java.util.TreeMap;
  * Who acknowledges the first commits of a new primary. Immutable.
  *
  * @param roles by replica; an omitted one keeps its role
- * @param lostSite the site that has every other member and is lost, so that commits wait for no ack; empty if they wait
+ * @param lostSite the site that has every other member and is lost, or has not rejoined a primary that writes without
+ *     it. Commits then wait for no ack. Empty if they wait
  */
 public record InitialAcks(SortedMap<String, AckRole> roles, String lostSite) {
     /** For a group whose replicas all have the same role. */

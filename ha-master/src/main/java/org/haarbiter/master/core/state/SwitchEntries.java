@@ -403,8 +403,8 @@ public final class SwitchEntries {
                             candidate + ": " + proof.explanation()
                                     + (acks.lostSite().isEmpty()
                                             ? ""
-                                            : "; its commits wait for no ack until site " + acks.lostSite()
-                                                    + " is back"),
+                                            : "; its commits wait for no ack until a replica in site " + acks.lostSite()
+                                                    + " has rejoined"),
                             "candidate",
                             candidate,
                             "writer_id",

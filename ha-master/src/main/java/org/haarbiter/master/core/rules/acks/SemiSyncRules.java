@@ -39,7 +39,8 @@ public final class SemiSyncRules {
         MemberReport report = primary.report();
         long timeoutNanos = Nanos.ofMillis(snapshot.settings().waits().syncReplicaTimeoutMillis());
         boolean tooFew = report.syncReplicas() >= 0 && report.syncReplicas() < required;
-        long shortfallNanos = tooFew ? snapshot.nowNanos() - primary.sinceNanos(MemberClock.ACKS_SHORTFALL) : 0;
+        // Only a primary that has outlived a timeout needs fewer acks. For a dead one they only weaken the proof.
+        long shortfallNanos = tooFew ? primary.arrivedNanos() - primary.sinceNanos(MemberClock.ACKS_SHORTFALL) : 0;
         long waitedNanos = Nanos.ofMillis(Math.max(0, report.waitingMillis()));
         if (!tooFew && waitedNanos == 0) {
             return new Skip(report.syncReplicas() + " sync replica(s) attached, " + required + " required");
@@ -48,7 +49,7 @@ public final class SemiSyncRules {
                 ? report.syncReplicas() + " sync replica(s) attached, " + required + " required, for "
                         + DurationFormat.format(shortfallNanos / 1_000_000)
                 : "a commit has waited " + DurationFormat.format(report.waitingMillis()) + " for an acknowledgement";
-        // The timeouts below also pass while a dead primary is silent. Fewer acks would then only weaken the proof.
+        // Whatever has silenced its replicas may have hit the primary too.
         if (snapshot.isSilent(group.primary())) {
             return new Skip(evidence + "; but the next heartbeat of " + group.primary() + " is overdue");
         }
@@ -66,7 +67,7 @@ public final class SemiSyncRules {
                         < required;
         // Count from when the current required acks were first reported; earlier waits were caused by another value.
         if (!blockedByExits
-                && (snapshot.nowNanos() - primary.sinceNanos(MemberClock.REQUIRED_ACKS) < timeoutNanos
+                && (primary.arrivedNanos() - primary.sinceNanos(MemberClock.REQUIRED_ACKS) < timeoutNanos
                         || Math.max(shortfallNanos, waitedNanos) < timeoutNanos)) {
             return new Skip(
                     evidence + "; the timeout is " + snapshot.settings().waits().syncReplicaTimeoutMillis() + " ms");
@@ -98,7 +99,7 @@ public final class SemiSyncRules {
      */
     private static @Nullable String lostSite(GroupSnapshot snapshot, ReceivedReport primary, long timeoutNanos) {
         Group group = snapshot.adopted();
-        long blockedNanos = primary.blockedNanos(snapshot.nowNanos());
+        long blockedNanos = primary.blockedNanos(primary.arrivedNanos());
         if (blockedNanos < snapshot.settings().waits().standInDelayNanos()
                 || group.replicas().stream()
                         .anyMatch(replica -> SyncSetPlanner.isReady(snapshot, replica, primary)
