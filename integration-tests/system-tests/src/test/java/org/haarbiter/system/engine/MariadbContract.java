@@ -1542,6 +1542,38 @@ abstract class MariadbContract extends SqlContract {
         assertThat(Files.getAttribute(data.resolve("ibdata1"), "unix:uid")).isEqualTo(NOBODY_UID);
     }
 
+    /** The first transaction waits for a lock, and the later ones are prepared and wait for their turn. */
+    @Test
+    void rebuildRollsBackWhatTheDonorsParallelApplierHadNotCommitted() throws Exception {
+        startLosslessGroup(3);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> donor = nodes.get(1);
+        EngineNode<SqlServer> recipient = nodes.get(2);
+        primary.write(1);
+        awaitRow(donor, 1);
+        donor.engine.markAdopted();
+        try (Connection blocker = donor.server.connectAsRoot();
+                Statement statement = blocker.createStatement()) {
+            statement.execute("BEGIN");
+            statement.execute("SELECT id FROM app.writes WHERE id = 1 FOR UPDATE");
+            primary.server.executeAsRoot("SET sql_log_bin=1", "DELETE FROM app.writes WHERE id = 1");
+            primary.server.executeAsRoot("SET sql_log_bin=1", "INSERT INTO app.writes (id) VALUES (2)");
+            Polling.await("the second transaction waits", EngineNode.TIMEOUT)
+                    .until(() -> !donor.server
+                            .queryAsRoot("SELECT ID FROM information_schema.PROCESSLIST"
+                                    + " WHERE STATE = 'Waiting for prior transaction to commit'")
+                            .isEmpty());
+            fence(recipient);
+            recipient.engine.rebuild(donor.server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT);
+        }
+        recipient.awaitState(ServerState.RUNNING);
+        assertThat(rows(recipient)).containsExactly(1L);
+
+        recipient.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+        awaitRow(recipient, 2);
+        assertThat(rows(recipient)).containsExactly(2L);
+    }
+
     @Test
     void rebuildDeletesDataFirstIfDiskIsTooSmall() throws Exception {
         startDivergedGroup();

@@ -24,6 +24,7 @@ import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.agent.engine.mysql.prepare.UnloggedGtids;
@@ -58,6 +59,17 @@ public final class MariadbBackupRestore {
 
     /** How much unused time a throttled transfer may make up for. */
     private static final long MAX_BURST_NANOS = 100_000_000;
+
+    /**
+     * What the donor's applier had committed. mariadb-backup reads its position from the donor's memory, which a
+     * parallel applier updates only after the commit, so that position can be behind the data. A table of another
+     * engine can be ahead of the data, and is ignored.
+     */
+    private static final Query<MariadbGtidSet> STORED_POSITION = Query.of(
+            "SELECT @@global.gtid_slave_pos AS position FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM"
+                    + " information_schema.TABLES WHERE TABLE_SCHEMA = 'mysql' AND TABLE_NAME LIKE 'gtid_slave_pos%'"
+                    + " AND ENGINE <> 'InnoDB')",
+            rows -> MariadbGtidSet.parse(rows.isEmpty() ? "" : rows.text(0, "position")));
 
     private final RebuildCoordinator rebuilds;
     private final UnloggedGtids unloggedGtids;
@@ -403,19 +415,23 @@ public final class MariadbBackupRestore {
     }
 
     /** Waits for the server, sets the backup's position, and leaves the server fenced and without a source. */
-    private void finish(String binlogState, String position, Path oldDataDirectory)
+    private void finish(String binlogState, String reported, Path oldDataDirectory)
             throws EngineException, IOException {
         unloggedGtids.clear();
-        String mergedState = mergeBinlogState(binlogState, position);
-        String statements =
-                // Binary logs may be outside the data directory, in which case the old ones still exist.
-                "SET GLOBAL read_only=1; STOP ALL SLAVES; RESET SLAVE ALL; RESET MASTER;"
-                        + "SET GLOBAL gtid_binlog_state=" + SqlLiterals.quote(mergedState)
-                        + "; SET GLOBAL gtid_slave_pos=" + SqlLiterals.quote(position);
+        String mergedState;
         StartFailureDetector detector = new StartFailureDetector(System.nanoTime());
         while (true) {
             try (MysqlConnection session = awaitServer(detector, oldDataDirectory)) {
-                session.run(statements, deadline);
+                MariadbGtidSet position = MariadbGtidSet.parse(reported)
+                        .union(session.run(STORED_POSITION, deadline))
+                        .newest();
+                mergedState = mergeBinlogState(binlogState, position);
+                session.run(
+                        // Binary logs may be outside the data directory, in which case the old ones still exist.
+                        "SET GLOBAL read_only=1; STOP ALL SLAVES; RESET SLAVE ALL; RESET MASTER;"
+                                + "SET GLOBAL gtid_binlog_state=" + SqlLiterals.quote(mergedState)
+                                + "; SET GLOBAL gtid_slave_pos=" + SqlLiterals.quote(position.toString()),
+                        deadline);
                 break;
             } catch (MysqlException e) {
                 if (e.kind() != MysqlException.Kind.CONNECTION_LOST || deadline.hasPassed()) {
@@ -453,8 +469,8 @@ public final class MariadbBackupRestore {
      * The newest known GTID of each server in each domain. Without the earlier writers, a restored server would appear
      * to be missing their transactions. A domain's newest GTID must come last.
      */
-    private static String mergeBinlogState(String binlogState, String position) {
-        MariadbGtidSet all = MariadbGtidSet.parse(binlogState).union(MariadbGtidSet.parse(position));
+    private static String mergeBinlogState(String binlogState, MariadbGtidSet position) {
+        MariadbGtidSet all = MariadbGtidSet.parse(binlogState).union(position);
         return Arrays.stream(all.toString().split(",", -1))
                 .sorted(Comparator.<String>comparingLong(gtid -> gtidField(gtid, 0))
                         .thenComparingLong(gtid -> gtidField(gtid, 2)))

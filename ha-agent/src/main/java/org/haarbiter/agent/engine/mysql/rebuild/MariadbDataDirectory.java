@@ -6,17 +6,22 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Deadline;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A MariaDB data directory during a restore. All changes are made as the directory's owner. Root would follow symbolic
  * links planted by an attacker who controls the server, and write, delete or chown files elsewhere.
  */
 final class MariadbDataDirectory {
+    private static final Logger LOG = LoggerFactory.getLogger(MariadbDataDirectory.class);
+
     /** The prefix of the agent's own entries. The server ignores names that begin with a dot. */
     private static final String AGENT_PREFIX = ".ha-arbiter-";
 
@@ -116,8 +121,44 @@ final class MariadbDataDirectory {
                 OPTION_FILTER_SCRIPT,
                 incoming.resolve("backup-my.cnf").toString());
         run(backupTool.toString(), ExternalTools.NO_DEFAULTS, "--prepare", "--target-dir=" + incoming);
-        // Neither program syncs its files to disk.
+        rollBackUnloggedCommits(backupTool);
+        // These programs do not sync all their files to disk.
         run("sync", "-f", incoming.toString());
+    }
+
+    /**
+     * A parallel applier's transactions wait for their turn in the prepared state, also during a backup. A server does
+     * not start with those and without their binary log (MDEV-36025). The server that is embedded in mariadb-backup
+     * rolls them back. It keeps the XA transactions of clients, and leaves all other recovery to the real server.
+     */
+    private void rollBackUnloggedCommits(Path backupTool) throws EngineException {
+        List<String> start = List.of(
+                backupTool.toString(),
+                embeddedServerOption(backupTool),
+                "--defaults-file=" + incoming.resolve("backup-my.cnf"),
+                "--datadir=" + incoming,
+                "--bootstrap",
+                "--innodb-force-recovery=3",
+                "--innodb-log-file-size=16M",
+                "--loose-innodb-use-native-aio=0");
+        try {
+            run(Stream.concat(start.stream(), Stream.of("--tc-heuristic-recover=ROLLBACK"))
+                    .toArray(String[]::new));
+        } catch (EngineException e) {
+            // MariaDB 11 exits with 1 after the rollback too. A plain start fails if anything is left.
+            LOG.debug("checking the backup after the rollback", e);
+            run(start.toArray(String[]::new));
+        }
+    }
+
+    /** MariaDB 11 has renamed it. */
+    private String embeddedServerOption(Path backupTool) {
+        try {
+            run(backupTool.toString(), "--mariadbd", "--defaults-file=" + DEV_NULL, "--version");
+            return "--mariadbd";
+        } catch (EngineException unknownOption) {
+            return "--mysqld";
+        }
     }
 
     /** Deletes the server's data. */
