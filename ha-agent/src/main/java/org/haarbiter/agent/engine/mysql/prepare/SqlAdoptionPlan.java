@@ -53,7 +53,8 @@ public final class SqlAdoptionPlan {
             planVariable(
                     ParallelApply.variable(server),
                     ParallelApply.THREADS,
-                    "Otherwise a busy replica falls behind, and a failover waits for it.");
+                    "Otherwise a busy replica falls behind, and a failover waits for it."
+                            + (server.isMysql() ? "" : " mariadb-backup on a replica then needs --safe-slave-backup."));
         }
         if (server.isMysql()) {
             planGtids();
