@@ -31,7 +31,8 @@ final class FullRestartRecovery {
                 || sealing.acceptDataLoss()
                 || oldPrimary == null
                 || oldPrimary.data().isComplete()
-                || sealed.stream().anyMatch(replica -> supersedes(snapshot, replica, oldPrimary))) {
+                || (sealed.stream().anyMatch(replica -> supersedes(snapshot, replica, oldPrimary))
+                        && !isOnlyCandidateWithNewestData(snapshot, oldPrimary, sealed))) {
             return null;
         }
         boolean allSealed = sealed.size() == group.replicas().size();
@@ -248,6 +249,16 @@ final class FullRestartRecovery {
                 && (oldPrimary.report().data().lostMillis() != 0
                         || CandidateFilter.excludedOnlyByPolicy(snapshot, List.of(replica))
                                 .isEmpty());
+    }
+
+    /** True if the primary has lost nothing, and none of the most advanced replicas could be promoted instead. */
+    private static boolean isOnlyCandidateWithNewestData(
+            GroupSnapshot snapshot, ReceivedReport oldPrimary, List<ReceivedReport> sealed) {
+        return oldPrimary.report().data().lostMillis() == 0
+                && !PositionComparison.wasRolledBack(snapshot.adopted(), oldPrimary, sealed)
+                && !RestoreCheck.awaitsComparison(snapshot, oldPrimary)
+                && PositionComparison.mostAdvanced(snapshot, sealed).stream()
+                        .noneMatch(replica -> isElectable(snapshot, replica));
     }
 
     /** Ignores the promotion policy, which must not cause newer data to be overwritten. */
