@@ -103,7 +103,8 @@ public final class RunVerifier {
                 .toList();
     }
 
-    static long leaseMillis(TestCluster cluster) {
+    /** The lease of the cluster's timing profile. */
+    public static long leaseMillis(TestCluster cluster) {
         return Timing.Profile.valueOf(cluster.spec().profile().toUpperCase(Locale.ROOT))
                 .timing()
                 .leaseMillis();
