@@ -62,13 +62,13 @@ public final class MariadbBackupRestore {
 
     /**
      * What the donor's applier had committed. mariadb-backup reads its position from the donor's memory, which a
-     * parallel applier updates only after the commit, so that position can be behind the data. A table of another
-     * engine can be ahead of the data, and is ignored.
+     * parallel applier updates only after the commit, so that position can be behind the data. The table is ignored if
+     * it can be ahead of the data: with another engine, or if the server has read it without isolation.
      */
     private static final Query<MariadbGtidSet> STORED_POSITION = Query.of(
             "SELECT @@global.gtid_slave_pos AS position FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM"
                     + " information_schema.TABLES WHERE TABLE_SCHEMA = 'mysql' AND TABLE_NAME LIKE 'gtid_slave_pos%'"
-                    + " AND ENGINE <> 'InnoDB')",
+                    + " AND ENGINE <> 'InnoDB') AND @@global.tx_isolation <> 'READ-UNCOMMITTED'",
             rows -> MariadbGtidSet.parse(rows.isEmpty() ? "" : rows.text(0, "position")));
 
     private final RebuildCoordinator rebuilds;

@@ -137,6 +137,8 @@ final class MariadbDataDirectory {
                 embeddedServerOption(backupTool),
                 "--defaults-file=" + incoming.resolve("backup-my.cnf"),
                 "--datadir=" + incoming,
+                // The donor's value may be the absolute path of the data directory, which is still in use.
+                "--innodb-undo-directory=" + incoming,
                 "--bootstrap",
                 "--innodb-force-recovery=3",
                 "--innodb-log-file-size=16M",
