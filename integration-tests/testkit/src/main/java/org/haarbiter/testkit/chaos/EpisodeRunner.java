@@ -249,9 +249,9 @@ final class EpisodeRunner {
         boolean cutOffRedis = soak != null
                 && !cluster.spec().engine().isSql()
                 && faults.get(0).kind() == ScheduledFault.Kind.ISOLATE;
-        // Its agent learns of the failover only once it has reconnected.
-        long cutOffMillis = cutOffRedis ? faults.get(0).durationMillis() + RunVerifier.leaseMillis(cluster) : 0;
-        addFirst(Kind.STALE_READ, verifier.staleReads(history, cutOffMillis));
+        addFirst(
+                Kind.STALE_READ,
+                verifier.staleReads(history, cutOffRedis ? faults.get(0).durationMillis() : 0));
         if (soak != null && after != null) {
             violations.addAll(soak.record(
                     faults.get(0),

@@ -103,8 +103,7 @@ public final class RunVerifier {
                 .toList();
     }
 
-    /** The lease of the cluster's timing profile. */
-    public static long leaseMillis(TestCluster cluster) {
+    static long leaseMillis(TestCluster cluster) {
         return Timing.Profile.valueOf(cluster.spec().profile().toUpperCase(Locale.ROOT))
                 .timing()
                 .leaseMillis();
