@@ -36,6 +36,9 @@ final class ClientEviction {
     /** True if the latest disconnect started after the eviction period. */
     private boolean lastRound;
 
+    /** True once this eviction has started a disconnect. */
+    private boolean started;
+
     private @Nullable Problem failure;
 
     /**
@@ -84,6 +87,7 @@ final class ClientEviction {
         nextNanos = UNSET;
         endNanos = UNSET;
         lastRound = false;
+        started = false;
         failure = null;
     }
 
@@ -100,6 +104,19 @@ final class ClientEviction {
             return null;
         }
         lastRound = nowNanos >= endNanos;
+        started = true;
+        return new Step.DisconnectClients(goal.epoch());
+    }
+
+    /**
+     * As {@link #start}, for the first disconnect ahead of its time. No other step runs during a rebuild, so clients
+     * would read the old data until that is replaced.
+     */
+    Step.@Nullable DisconnectClients startBeforeRebuild(Observation server, Goal goal) {
+        if (!isActive() || started || !server.fullResponse() || server.writable()) {
+            return null;
+        }
+        started = true;
         return new Step.DisconnectClients(goal.epoch());
     }
 

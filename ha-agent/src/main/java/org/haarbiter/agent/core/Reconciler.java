@@ -389,6 +389,11 @@ final class Reconciler {
             runningStep = eviction.start(server, goal, nowNanos);
             return runningStep;
         }
+        Step disconnect = step instanceof Step.Rebuild ? eviction.startBeforeRebuild(server, goal) : null;
+        if (disconnect != null) {
+            runningStep = disconnect;
+            return disconnect;
+        }
         state = state.beforeStep(step);
         mayBePromoted |= step instanceof Step.Promote;
         rebuildAttempted |= step instanceof Step.Rebuild && goal.isAutomaticRebuild();

@@ -763,6 +763,11 @@ final class MutantCatalog {
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
             scenarioMutant(
+                    "a former primary keeps its clients during its rebuild",
+                    agent("ClientEviction"),
+                    "if (!isActive() || started ||",
+                    "if (true ||"),
+            scenarioMutant(
                     "a restarted Redis primary with all its data yields to replicas that cannot be promoted",
                     master("rules/selection/FullRestartRecovery"),
                     "!isOnlyCandidateWithNewestData(snapshot, oldPrimary, sealed)",
