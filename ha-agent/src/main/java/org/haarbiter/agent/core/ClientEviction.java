@@ -39,6 +39,9 @@ final class ClientEviction {
     /** True once this eviction has started a disconnect. */
     private boolean started;
 
+    /** True if the latest disconnect precedes a rebuild, during which it cannot be repeated. */
+    private boolean beforeRebuild;
+
     private @Nullable Problem failure;
 
     /**
@@ -105,6 +108,7 @@ final class ClientEviction {
         }
         lastRound = nowNanos >= endNanos;
         started = true;
+        beforeRebuild = false;
         return new Step.DisconnectClients(goal.epoch());
     }
 
@@ -117,6 +121,7 @@ final class ClientEviction {
             return null;
         }
         started = true;
+        beforeRebuild = true;
         return new Step.DisconnectClients(goal.epoch());
     }
 
@@ -129,7 +134,8 @@ final class ClientEviction {
         if (lastRound && problem == null) {
             reset(false);
         } else if (isActive()) {
-            failure = problem;
+            // The leader would take it for the failure of the rebuild. The agent loop has logged it.
+            failure = beforeRebuild ? null : problem;
             nextNanos = nowNanos + INTERVAL_NANOS;
         }
     }
