@@ -241,13 +241,6 @@ final class MutantCatalog {
                     "leavesNoOnlyCopy(current) ||",
                     "true ||"),
             mutant(
-                    SeedRange.UNATTENDED,
-                    "a restart of a primary without acks voids the proofs of earlier failovers",
-                    "liveness",
-                    master("state/SwitchEntries"),
-                    "|| keepsEarlierProof(current, member)",
-                    ""),
-            mutant(
                     Script.REBUILD_IS_PAUSED,
                     "a stopped rebuild releases its slot while its agent transfers data",
                     InvariantChecker.REBUILDS_LIMITED,
@@ -762,6 +755,11 @@ final class MutantCatalog {
 
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
+            scenarioMutant(
+                    "a restart of a primary without acks voids the proofs of earlier failovers",
+                    master("state/SwitchEntries"),
+                    "|| keepsEarlierProof(current, member)",
+                    ""),
             scenarioMutant(
                     "a former primary keeps its clients during its rebuild",
                     agent("ClientEviction"),
