@@ -1,5 +1,7 @@
 package org.haarbiter.agent.core;
 
+import java.util.EnumSet;
+import java.util.Set;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.goal.Goal;
@@ -9,8 +11,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Decides when to disconnect the clients of a former primary. A connection pool keeps a connection that responds to
  * pings, even if every write on it fails. One disconnect is not enough, because a client with a cached DNS record
- * reconnects to the same server. The disconnect is therefore repeated while the member is fenced, and for the eviction
- * period after it has become a replica. Not thread-safe.
+ * reconnects to the same server. The disconnect is therefore repeated while the member is fenced or rebuilt, and for
+ * the eviction period after it has become a replica. Not thread-safe.
  */
 final class ClientEviction {
     /**
@@ -21,6 +23,8 @@ final class ClientEviction {
 
     private static final long INTERVAL_NANOS = 1_000_000_000;
     private static final long UNSET = Long.MAX_VALUE;
+    private static final Set<TargetRole> EVICTING_ROLES =
+            EnumSet.of(TargetRole.FENCED, TargetRole.REBUILT, TargetRole.REPLICA);
 
     private final long periodNanos;
 
@@ -36,12 +40,7 @@ final class ClientEviction {
     /** True if the latest disconnect started after the eviction period. */
     private boolean lastRound;
 
-    /** True once this eviction has started a disconnect. */
-    private boolean started;
-
-    /** True if the latest disconnect precedes a rebuild, during which it cannot be repeated. */
-    private boolean beforeRebuild;
-
+    private boolean running;
     private @Nullable Problem failure;
 
     /**
@@ -90,7 +89,6 @@ final class ClientEviction {
         nextNanos = UNSET;
         endNanos = UNSET;
         lastRound = false;
-        started = false;
         failure = null;
     }
 
@@ -99,29 +97,18 @@ final class ClientEviction {
         return nextNanos != UNSET;
     }
 
+    /** True from {@link #start} until {@link #onFinished}. */
+    boolean isRunning() {
+        return running;
+    }
+
     /** Starts the disconnect that is due; null for none. The caller must report its end to {@link #onFinished}. */
     Step.@Nullable DisconnectClients start(Observation server, Goal goal, long nowNanos) {
-        if (nowNanos < nextNanos
-                || server.writable()
-                || (goal.role() != TargetRole.REPLICA && goal.role() != TargetRole.FENCED)) {
+        if (running || nowNanos < nextNanos || server.writable() || !EVICTING_ROLES.contains(goal.role())) {
             return null;
         }
         lastRound = nowNanos >= endNanos;
-        started = true;
-        beforeRebuild = false;
-        return new Step.DisconnectClients(goal.epoch());
-    }
-
-    /**
-     * As {@link #start}, for the first disconnect ahead of its time. No other step runs during a rebuild, so clients
-     * would read the old data until that is replaced.
-     */
-    Step.@Nullable DisconnectClients startBeforeRebuild(Observation server, Goal goal) {
-        if (!isActive() || started || !server.fullResponse() || server.writable()) {
-            return null;
-        }
-        started = true;
-        beforeRebuild = true;
+        running = true;
         return new Step.DisconnectClients(goal.epoch());
     }
 
@@ -131,11 +118,11 @@ final class ClientEviction {
      * @param problem why it failed; null if it succeeded
      */
     void onFinished(@Nullable Problem problem, long nowNanos) {
+        running = false;
         if (lastRound && problem == null) {
             reset(false);
         } else if (isActive()) {
-            // The leader would take it for the failure of the rebuild. The agent loop has logged it.
-            failure = beforeRebuild ? null : problem;
+            failure = problem;
             nextNanos = nowNanos + INTERVAL_NANOS;
         }
     }

@@ -211,7 +211,7 @@ final class Reconciler {
 
     /** True if no step is running or awaits its confirmation. */
     boolean isIdle() {
-        return runningStep == null && !fencing && unconfirmed == null;
+        return runningStep == null && !fencing && !eviction.isRunning() && unconfirmed == null;
     }
 
     boolean isSettingRequiredAcks() {
@@ -224,10 +224,12 @@ final class Reconciler {
         return failure != null ? failure : eviction.failure();
     }
 
-    /** See {@link org.haarbiter.common.model.report.AgentStatus#commandFailure}. */
+    /**
+     * See {@link org.haarbiter.common.model.report.AgentStatus#commandFailure}. A failed disconnect of clients does not
+     * count, because no goal waits for it.
+     */
     String reportedFailure() {
-        Problem last = failure != null && promotionTimedOut ? null : failure();
-        return last == null ? "" : last.message();
+        return failure == null || promotionTimedOut ? "" : failure.message();
     }
 
     /** True if no readers may be sent to the server: it rejects them, or they would be disconnected. */
@@ -372,11 +374,12 @@ final class Reconciler {
             fencing = true;
             return fence;
         }
-        if (goal == null
-                || !isIdle()
-                || !FencingPolicy.acceptsCommands(server)
-                || !heartbeats.isGoalForCurrentProcess()) {
+        if (goal == null || !FencingPolicy.acceptsCommands(server) || !heartbeats.isGoalForCurrentProcess()) {
             return null;
+        }
+        if (!isIdle()) {
+            // A rebuild can take hours, during which clients would read the old data.
+            return runningStep instanceof Step.Rebuild && !fencing ? eviction.start(server, goal, nowNanos) : null;
         }
         if (goal.role() == TargetRole.REPLICA && capabilities.protocol().gtidBased()) {
             externalStops.update(server.instance(), goal.epoch());
@@ -386,13 +389,7 @@ final class Reconciler {
             return null;
         }
         if (step == null || isBackingOff(step, nowNanos)) {
-            runningStep = eviction.start(server, goal, nowNanos);
-            return runningStep;
-        }
-        Step disconnect = step instanceof Step.Rebuild ? eviction.startBeforeRebuild(server, goal) : null;
-        if (disconnect != null) {
-            runningStep = disconnect;
-            return disconnect;
+            return eviction.start(server, goal, nowNanos);
         }
         state = state.beforeStep(step);
         mayBePromoted |= step instanceof Step.Promote;
@@ -702,15 +699,15 @@ final class Reconciler {
      * @param exited true if the server process is known to have exited, or was never observed
      */
     void onStepFinished(Step step, @Nullable String problem, boolean exited, long nowNanos) {
+        if (step instanceof Step.DisconnectClients) {
+            // It runs beside a rebuild and between retries, and must not hide their failures or change their timing.
+            eviction.onFinished(commandFailure(problem), nowNanos);
+            return;
+        }
         if (step instanceof Step.Fence) {
             fencing = false;
         } else {
             runningStep = null;
-        }
-        if (step instanceof Step.DisconnectClients) {
-            // It runs between the retries of other steps, and must not hide their failures or change their timing.
-            eviction.onFinished(commandFailure(problem), nowNanos);
-            return;
         }
         if (step instanceof Step.ReleaseCommits) {
             // The stall may end without it, and then no retry would clear a failure. Waiting commits are a problem of

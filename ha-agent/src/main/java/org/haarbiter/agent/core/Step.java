@@ -126,7 +126,7 @@ public sealed interface Step {
 
     /**
      * Exports errant transactions, then runs {@link org.haarbiter.agent.engine.Engine#rebuild}. Long-running; only
-     * fences may be issued meanwhile.
+     * {@link Fence} and {@link DisconnectClients} may be issued meanwhile.
      *
      * @param primaryPosition the primary's position; this server's transactions beyond it are errant
      * @param exportErrant true if the server may have errant transactions; false if an interrupted rebuild has already

@@ -16,8 +16,9 @@ import org.jspecify.annotations.Nullable;
  * The agent's interface to one database server. Every command is idempotent.
  *
  * <p>Threading: one thread calls {@link #observe}, another the commands, and a third {@link #fence}. A fence may be
- * called at any time and must not wait for a running command. A command honours its timeout to within a few
- * milliseconds and then throws {@link EngineException}; the agent retries it while the goal is unchanged.
+ * called at any time and must not wait for a running command. {@link #disconnectClients} may also be called during an
+ * export or a rebuild. A command honours its timeout to within a few milliseconds and then throws
+ * {@link EngineException}; the agent retries it while the goal is unchanged.
  */
 public interface Engine extends AutoCloseable {
 

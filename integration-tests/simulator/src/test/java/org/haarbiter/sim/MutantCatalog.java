@@ -762,9 +762,9 @@ final class MutantCatalog {
                     ""),
             scenarioMutant(
                     "a former primary keeps its clients during its rebuild",
-                    agent("ClientEviction"),
-                    "if (!isActive() || started ||",
-                    "if (true ||"),
+                    agent("Reconciler"),
+                    "runningStep instanceof Step.Rebuild && !fencing ?",
+                    "false ?"),
             scenarioMutant(
                     "a restarted Redis primary with all its data yields to replicas that cannot be promoted",
                     master("rules/selection/FullRestartRecovery"),
