@@ -181,17 +181,14 @@ final class MariadbApplier {
                 && writableSource.passes(request, deadline);
     }
 
-    /**
-     * Checks that a repoint may discard the relay log without applying it.
-     *
-     * @throws EngineException if {@link MariadbFollowPlanner#withoutApplying} needs a writable source, and it is not
-     */
-    void requireDiscardable(FollowRequest request, ReplicaStatus status, Positions positions, Deadline deadline)
-            throws EngineException {
-        boolean recovered = !hasApplied(positions, relayRecovery.received().toString());
-        if (MariadbFollowPlanner.withoutApplying(request, status, recovered)
-                        == RelayLogVerdict.DISCARD_IF_SOURCE_WRITABLE
-                && !writableSource.passes(request, deadline)) {
+    /** True if a part of the relay log that the agent has recovered or resumed is unapplied. */
+    boolean hasRecoveredBacklog(Positions positions) throws EngineException {
+        return !hasApplied(positions, relayRecovery.received().toString());
+    }
+
+    /** The check for {@link RelayLogVerdict#DISCARD_IF_SOURCE_WRITABLE}. */
+    void requireWritableSource(FollowRequest request, Deadline deadline) throws EngineException {
+        if (!writableSource.passes(request, deadline)) {
             throw new EngineException(
                     "the rest of the relay log is discarded only once " + request.source() + " is writable");
         }

@@ -21,6 +21,7 @@ final class MariadbFollowPlanner {
     /** What becomes of the unapplied part of the relay log. Each constant that discards it names the reason. */
     enum RelayLogVerdict {
         KEEP,
+        APPLY,
         /** A delayed replica would take too long. The caller queries the delay, which costs a request. */
         APPLY_UNLESS_DELAYED,
         /** The start position has been moved past the server's own writes, so the relay log no longer fits it. */
@@ -89,18 +90,18 @@ final class MariadbFollowPlanner {
                 : RelayLogVerdict.DISCARD_APPLIER_STOPPED;
     }
 
-    /** The verdict once a repoint has stopped the receiver. */
-    static RelayLogVerdict beforeRepoint(ReplicaStatus status) {
-        return status.applierRunning() ? RelayLogVerdict.APPLY_UNLESS_DELAYED : RelayLogVerdict.DISCARD_APPLIER_STOPPED;
-    }
-
     /**
-     * The verdict on a relay log that a repoint does not apply, because the applier is stopped or delayed.
+     * The verdict once a repoint has stopped the receiver.
      *
+     * @param delayed true if the applier runs with a delay
      * @param recovered true if the agent has recovered or resumed the relay log, and a part of that is unapplied. The
      *     source may have failed at the same time as this server
      */
-    static RelayLogVerdict withoutApplying(FollowRequest request, ReplicaStatus status, boolean recovered) {
+    static RelayLogVerdict beforeRepoint(
+            FollowRequest request, ReplicaStatus status, boolean delayed, boolean recovered) {
+        if (status.applierRunning() && !delayed) {
+            return RelayLogVerdict.APPLY;
+        }
         if (recovered && request.source().equals(status.source())) {
             return RelayLogVerdict.DISCARD_IF_SOURCE_WRITABLE;
         }

@@ -136,7 +136,9 @@ final class MariadbReplica {
                         snapshot.positions(),
                         statusReader.onProbe(snapshot.server().probe()),
                         deadline);
-        boolean resumed = mustApply(MariadbFollowPlanner.beforeStart(request, status, skipped), deadline)
+        boolean resumed = MariadbFollowPlanner.beforeStart(request, status, skipped)
+                        == RelayLogVerdict.APPLY_UNLESS_DELAYED
+                && !MariadbDelay.isDelayed(commands, deadline)
                 && applier.resumeRelayLog(
                         server, statusReader.onProbe(snapshot.server().probe()).applied(), deadline);
         if (resumed) {
@@ -167,10 +169,6 @@ final class MariadbReplica {
             allowApplierWrites(server, deadline);
             commands.run(operation, "START SLAVE SQL_THREAD", deadline);
         }
-    }
-
-    private boolean mustApply(RelayLogVerdict verdict, Deadline deadline) throws EngineException {
-        return verdict == RelayLogVerdict.APPLY_UNLESS_DELAYED && !MariadbDelay.isDelayed(commands, deadline);
     }
 
     private Channel classify(MariadbChannelStatus channel) {
@@ -280,7 +278,10 @@ final class MariadbReplica {
             FullProbe stopped = receiver.stop(operation, deadline);
             status = stopped == null ? status : observer.updateReplication(stopped);
         }
-        if (mustApply(MariadbFollowPlanner.beforeRepoint(status), deadline)) {
+        boolean delayed = status.applierRunning() && MariadbDelay.isDelayed(commands, deadline);
+        RelayLogVerdict verdict = MariadbFollowPlanner.beforeRepoint(
+                change.request(), status, delayed, applier.hasRecoveredBacklog(positions));
+        if (verdict == RelayLogVerdict.APPLY) {
             // Stopping the applier too would discard the unapplied relay log.
             applier.awaitAppliedOrStall(
                     change.request(),
@@ -288,8 +289,8 @@ final class MariadbReplica {
                     status.received().toString(),
                     !source.equals(initialStatus.source()),
                     deadline);
-        } else {
-            applier.requireDiscardable(change.request(), initialStatus, positions, deadline);
+        } else if (verdict == RelayLogVerdict.DISCARD_IF_SOURCE_WRITABLE) {
+            applier.requireWritableSource(change.request(), deadline);
         }
         if (!newChannel) {
             positions = applier.stop(operation, deadline);

@@ -42,30 +42,22 @@ class MariadbFollowPlannerTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            # applier | verdict
-            RUNNING   | APPLY_UNLESS_DELAYED
-            STOPPED   | DISCARD_APPLIER_STOPPED
-            FAILED    | DISCARD_APPLIER_STOPPED
+            # sameSource | applier | delayed | recovered | verdict
+            true         | RUNNING | false   | true      | APPLY
+            false        | RUNNING | false   | false     | APPLY
+            true         | RUNNING | true    | true      | DISCARD_IF_SOURCE_WRITABLE
+            true         | FAILED  | false   | true      | DISCARD_IF_SOURCE_WRITABLE
+            true         | RUNNING | true    | false     | DISCARD_DELAYED
+            false        | RUNNING | true    | true      | DISCARD_DELAYED
+            true         | STOPPED | false   | false     | DISCARD_APPLIER_STOPPED
+            true         | FAILED  | false   | false     | DISCARD_APPLIER_STOPPED
+            false        | STOPPED | false   | true      | DISCARD_APPLIER_STOPPED
             """)
-    void relayLogBeforeRepoint(Applier applier, RelayLogVerdict verdict) {
-        assertThat(MariadbFollowPlanner.beforeRepoint(status(ReceiverState.STOPPED, applier)))
-                .isEqualTo(verdict);
-    }
-
-    @ParameterizedTest
-    @CsvSource(delimiter = '|', textBlock = """
-            # sameSource | applier | recovered | verdict
-            true         | RUNNING | true      | DISCARD_IF_SOURCE_WRITABLE
-            true         | FAILED  | true      | DISCARD_IF_SOURCE_WRITABLE
-            true         | RUNNING | false     | DISCARD_DELAYED
-            true         | STOPPED | false     | DISCARD_APPLIER_STOPPED
-            false        | RUNNING | true      | DISCARD_DELAYED
-            false        | STOPPED | true      | DISCARD_APPLIER_STOPPED
-            """)
-    void recoveredRelayLogIsKeptUntilItsSourceIsWritable(
-            boolean sameSource, Applier applier, boolean recovered, RelayLogVerdict verdict) {
+    void relayLogBeforeRepoint(
+            boolean sameSource, Applier applier, boolean delayed, boolean recovered, RelayLogVerdict verdict) {
         FollowRequest request = new FollowRequest(sameSource ? SOURCE : OTHER_SOURCE, true);
-        assertThat(MariadbFollowPlanner.withoutApplying(request, status(ReceiverState.STOPPED, applier), recovered))
+        assertThat(MariadbFollowPlanner.beforeRepoint(
+                        request, status(ReceiverState.STOPPED, applier), delayed, recovered))
                 .isEqualTo(verdict);
     }
 
