@@ -101,9 +101,7 @@ public record SqlInspector(Credentials account, @Nullable Path ca, boolean maria
         checks.durabilityProblems()
                 .forEach(problem ->
                         (problem.code() == ProblemCode.SETTING_NOT_PERSISTED ? problems : resolved).add(problem));
-        Problem cost = new CommitCostMeter(null)
-                .measure(state, plan.changes(), session, deadline())
-                .problem();
+        Problem cost = new CommitCostMeter(null).check(state, plan.changes(), session, deadline());
         if (cost != null) {
             problems.add(cost);
         }

@@ -2,6 +2,8 @@ package org.haarbiter.agent.engine.mysql.prepare;
 
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange;
@@ -13,14 +15,11 @@ import org.jspecify.annotations.Nullable;
  * @param changes the server's adoption plan
  * @param commitsPerSecond the highest rate that was seen
  * @param measuredFlushMillis the time of one flush; null if it is unknown
- * @param flushesEachEvent true for an asynchronous replica with {@code sync_relay_log=1}, whose flushes will delay its
- *     acks. Its own commit rate does not show the primary's, because those flushes limit it
  */
-public record CommitCost(
+record CommitCost(
         List<ServerChange> changes,
         double commitsPerSecond,
-        @Nullable Double measuredFlushMillis,
-        boolean flushesEachEvent) {
+        @Nullable Double measuredFlushMillis) {
     /** Typical of network block storage. */
     private static final double ASSUMED_FLUSH_MILLIS = 1;
 
@@ -51,23 +50,13 @@ public record CommitCost(
         };
     }
 
-    private List<String> flushingSettings() {
-        return changes.stream()
-                .filter(change -> addedFlushes(List.of(change)) > 0)
-                .map(ServerChange::setting)
-                .toList();
+    private static Stream<ServerChange> flushing(List<ServerChange> changes) {
+        return changes.stream().filter(change -> addedFlushes(List.of(change)) > 0);
     }
 
     /** The warning; null if the changes are cheap. */
-    public @Nullable Problem problem() {
-        if (flushesEachEvent) {
-            return Problem.warning(
-                    ProblemCode.ADOPTION_SLOWS_COMMITS,
-                    "This replica has sync_relay_log=1, so it flushes after every event. After the adoption, commits"
-                            + " wait for that: with 1 ms for a flush, the group gets fewer than 200 commits a second.",
-                    "Set sync_relay_log=10000, unless the group must survive a power loss of all hosts without its"
-                            + " primary's disk.");
-        }
+    @Nullable
+    Problem problem() {
         double flushMillis = measuredFlushMillis == null ? ASSUMED_FLUSH_MILLIS : measuredFlushMillis;
         double addedMillis = addedFlushes(changes) * flushMillis;
         if (commitsPerSecond * addedMillis < EXPENSIVE_MILLIS_PER_SECOND) {
@@ -83,24 +72,21 @@ public record CommitCost(
                         commitsPerSecond,
                         measuredFlushMillis == null ? "is assumed to take" : "takes",
                         flushMillis,
-                        String.join(" and ", flushingSettings()),
+                        flushing(changes).map(ServerChange::setting).collect(Collectors.joining(" and ")),
                         addedMillis,
                         1_000 / addedMillis),
                 "Try the new values yourself before the adoption, and watch the application's latency.");
     }
 
-    /** The changes, with any warning as the reason of the first one that adds a flush, or else of the first. */
-    List<ServerChange> annotatedChanges() {
-        Problem problem = problem();
-        if (problem == null || changes.isEmpty()) {
+    /** Appends the warning, if any, to the reason of the first change that adds a flush, or else of the first. */
+    static List<ServerChange> annotate(List<ServerChange> changes, @Nullable Problem warning) {
+        if (warning == null || changes.isEmpty()) {
             return changes;
         }
-        String setting =
-                flushesEachEvent ? changes.get(0).setting() : flushingSettings().get(0);
+        ServerChange subject = flushing(changes).findFirst().orElse(changes.get(0));
+        String reason = (subject.reason() + " Warning: " + warning.message() + " " + warning.remedy()).strip();
         return changes.stream()
-                .map(change -> change.setting().equals(setting)
-                        ? change.withReason("Warning: " + problem.message() + " " + problem.remedy())
-                        : change)
+                .map(change -> change.equals(subject) ? change.withReason(reason) : change)
                 .toList();
     }
 }

@@ -11,6 +11,8 @@ import org.haarbiter.agent.engine.disk.FlushTimer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
@@ -50,29 +52,42 @@ public final class CommitCostMeter {
     }
 
     /**
-     * The cost of these changes at the highest rate so far: the mean since the server's start, or that between two
-     * calls. Measures only a primary whose changes add a flush. The first such call pauses for half a second,
-     * which does not count against the deadline.
+     * The warning if the adoption of this server would slow commits; otherwise null. Measures only a primary whose
+     * changes add a flush, and uses the highest rate so far: the mean since the server's start, or that between two
+     * calls. The first such call pauses for half a second, which does not count against the deadline.
      */
-    public CommitCost measure(
+    public @Nullable Problem check(
             SqlServerState server, List<ServerChange> changes, MysqlConnection session, Deadline deadline)
             throws MysqlException {
-        if (server.isReplica() || CommitCost.addedFlushes(changes) == 0) {
-            boolean flushesEachEvent = server.isReplica()
-                    && server.variable("sync_relay_log").equals("1")
-                    && !server.isOn(server.semiSync("replica_enabled"));
-            return new CommitCost(changes, 0, null, flushesEachEvent);
+        if (server.isReplica()) {
+            return checkReplica(server);
+        }
+        if (CommitCost.addedFlushes(changes) == 0) {
+            return null;
         }
         if (previous == null) {
             sample(server, session, deadline);
             LockSupport.parkNanos(MIN_INTERVAL_NANOS);
-            return measure(server, changes, session, deadline.plus(Duration.ofNanos(MIN_INTERVAL_NANOS)));
+            return check(server, changes, session, deadline.plus(Duration.ofNanos(MIN_INTERVAL_NANOS)));
         }
         sample(server, session, deadline);
         if (flushMillis == null && peakRate > IDLE_COMMITS_PER_SECOND) {
             flushMillis = dataDirectory == null ? queryFlushMillis(session, deadline) : timeFlush(dataDirectory);
         }
-        return new CommitCost(changes, peakRate, flushMillis, false);
+        return new CommitCost(changes, peakRate, flushMillis).problem();
+    }
+
+    /** A replica's commit rate does not show the primary's, because the flushes of its relay log limit it. */
+    private static @Nullable Problem checkReplica(SqlServerState server) {
+        if (!server.variable("sync_relay_log").equals("1") || server.isOn(server.semiSync("replica_enabled"))) {
+            return null;
+        }
+        return Problem.warning(
+                ProblemCode.ADOPTION_SLOWS_COMMITS,
+                "This replica has sync_relay_log=1, so it flushes after every event. After the adoption, commits"
+                        + " wait for that: with 1 ms for a flush, the group gets fewer than 200 commits a second.",
+                "Set sync_relay_log=10000, unless the group must survive a power loss of all hosts without its"
+                        + " primary's disk.");
     }
 
     private void sample(SqlServerState server, MysqlConnection session, Deadline deadline) throws MysqlException {

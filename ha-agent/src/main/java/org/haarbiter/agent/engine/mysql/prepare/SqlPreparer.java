@@ -225,7 +225,7 @@ public final class SqlPreparer implements ServerPreparer {
             throws EngineException, MysqlException {
         List<ServerChange> changes =
                 adoptionPlan(server).changes(commands.configureCommand() != null && !isInstalled(managedLines(server)));
-        return commitCost.measure(server, changes, session, deadline).annotatedChanges();
+        return CommitCost.annotate(changes, commitCost.check(server, changes, session, deadline));
     }
 
     private List<ServerChange> releaseChanges(SqlServerState server, Map<String, String> channel, SqlOriginals stored)

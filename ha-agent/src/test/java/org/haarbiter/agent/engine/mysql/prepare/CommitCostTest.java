@@ -4,8 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import java.util.stream.Stream;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -28,12 +31,22 @@ class CommitCostTest {
                 .map(parts -> new ServerChange(parts[0], parts[1], parts[2], ServerChange.Method.ONLINE, 1, ""))
                 .toList();
 
-        List<ServerChange> annotated = new CommitCost(changes, rate, flushMillis, false).annotatedChanges();
+        List<ServerChange> annotated =
+                CommitCost.annotate(changes, new CommitCost(changes, rate, flushMillis).problem());
 
         if (warning == null) {
             assertThat(annotated).isEqualTo(changes);
         } else {
             assertThat(annotated.get(0).reason()).startsWith("Warning: ").contains(warning);
         }
+    }
+
+    @Test
+    void warningOfAReplicaKeepsTheReasonOfItsChange() {
+        ServerChange change = new ServerChange("read_only", "OFF", "ON", ServerChange.Method.ONLINE, 1, "Reason.");
+        Problem warning = Problem.warning(ProblemCode.ADOPTION_SLOWS_COMMITS, "Cost.", "Remedy.");
+
+        assertThat(CommitCost.annotate(List.of(change), warning))
+                .containsExactly(change.withReason("Reason. Warning: Cost. Remedy."));
     }
 }
