@@ -1575,6 +1575,32 @@ abstract class MariadbContract extends SqlContract {
     }
 
     @Test
+    void rebuildKeepsThePreparedXaTransactionOfAClient() throws Exception {
+        startLosslessGroup(3);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> donor = nodes.get(1);
+        EngineNode<SqlServer> recipient = nodes.get(2);
+        primary.server.executeAsRoot(
+                "SET sql_log_bin=1",
+                "XA START 'x'",
+                "INSERT INTO app.writes (id) VALUES (1)",
+                "XA END 'x'",
+                "XA PREPARE 'x'");
+        primary.write(2);
+        awaitRow(donor, 2);
+        donor.engine.markAdopted();
+
+        fence(recipient);
+        recipient.engine.rebuild(donor.server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT);
+        recipient.awaitState(ServerState.RUNNING);
+        assertThat(rows(recipient)).containsExactly(2L);
+
+        recipient.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+        primary.server.executeAsRoot("SET sql_log_bin=1", "XA COMMIT 'x'");
+        awaitRow(recipient, 1);
+    }
+
+    @Test
     void rebuildDeletesDataFirstIfDiskIsTooSmall() throws Exception {
         startDivergedGroup();
         EngineNode<SqlServer> oldPrimary = nodes.get(0);
