@@ -38,12 +38,15 @@ final class ReplicaTransferTracker {
      *
      * @param deliveries the connections of the dump threads, by port; a missing one counts as silent
      * @param pendingBytes an upper bound for the size of the waiting commits
+     * @param leaderResponds true if the leader would learn of a cancelled commit. A transfer then counts even if its
+     *     replica may be asynchronous, so that the loss of such a replica does not hide a sync replica's progress
      */
     void update(
             Map<Integer, TcpDelivery> deliveries,
             int dumpThreads,
             int syncReplicas,
             long pendingBytes,
+            boolean leaderResponds,
             long waitingMillis) {
         long responsive = deliveries.values().stream()
                 .filter(delivery -> !isSilent(delivery))
@@ -53,7 +56,7 @@ final class ReplicaTransferTracker {
             // A connection that has received far more than the commits is reading old logs, and may never send an ack.
             long transferred = delivery.bytes() - initialBytes.computeIfAbsent(port, unused -> delivery.bytes());
             boolean mayEndWait = dumpThreads <= syncReplicas || transferred <= 2 * pendingBytes;
-            if (syncReplicaResponds
+            if ((syncReplicaResponds || leaderResponds)
                     && mayEndWait
                     && delivery.bytes() - previous.getOrDefault(port, delivery).bytes() >= MIN_TRANSFER_BYTES) {
                 idleSinceMillis = waitingMillis;
@@ -67,7 +70,7 @@ final class ReplicaTransferTracker {
         return syncReplicaResponds;
     }
 
-    /** The part of the wait since data last reached a replica while a sync replica responded, in ms. */
+    /** The part of the wait since the last transfer that may have reached a sync replica, in ms. */
     long idleMillis(long waitingMillis) {
         return waitingMillis - idleSinceMillis;
     }

@@ -154,6 +154,7 @@ final class StalledCommitGuard {
                     ports.size(),
                     semiSync.syncReplicas(),
                     semiSync.loggedBytes() - ackedBytes,
+                    !leaderContactEnd.hasPassed(),
                     waitingMillis);
         }
         long stallMillis = now - afterPauseUntilNanos < 0 ? STALL_AFTER_PAUSE_MILLIS : STALL_MILLIS;

@@ -5,30 +5,39 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.Map;
 import org.haarbiter.agent.process.TcpDelivery;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ReplicaTransferTrackerTest {
     private final ReplicaTransferTracker tracker = new ReplicaTransferTracker();
 
-    private void probeWithOneSilentReplica(long bytes, int syncReplicas, long waitingMillis) {
+    private void probeWithOneSilentReplica(long bytes, int syncReplicas, boolean leaderResponds, long waitingMillis) {
         tracker.update(
-                Map.of(1, new TcpDelivery(bytes, 0), 2, new TcpDelivery(0, 500)), 2, syncReplicas, 0, waitingMillis);
+                Map.of(1, new TcpDelivery(bytes, 0), 2, new TcpDelivery(0, 500)),
+                2,
+                syncReplicas,
+                50_000,
+                leaderResponds,
+                waitingMillis);
     }
 
     @Test
     void heartbeatsAreNoTransfer() {
-        probeWithOneSilentReplica(0, 2, 100);
-        probeWithOneSilentReplica(50_000, 2, 200);
-        probeWithOneSilentReplica(50_100, 2, 500);
+        probeWithOneSilentReplica(0, 2, false, 100);
+        probeWithOneSilentReplica(50_000, 2, false, 200);
+        probeWithOneSilentReplica(50_100, 2, false, 500);
         assertThat(tracker.syncReplicaResponds()).isTrue();
         assertThat(tracker.idleMillis(500)).isEqualTo(300);
     }
 
-    @Test
-    void transferDoesNotCountIfOnlySyncReplicaMayBeSilent() {
-        probeWithOneSilentReplica(0, 1, 100);
-        probeWithOneSilentReplica(50_000, 1, 500);
+    @ParameterizedTest
+    @CsvSource({"false, 500", "true, 0"})
+    void transferThatMayBeAsynchronousCountsWhileTheLeaderResponds(boolean leaderResponds, long idleMillis) {
+        probeWithOneSilentReplica(0, 1, leaderResponds, 100);
+        probeWithOneSilentReplica(50_000, 1, leaderResponds, 500);
+
         assertThat(tracker.syncReplicaResponds()).isFalse();
-        assertThat(tracker.idleMillis(500)).isEqualTo(500);
+        assertThat(tracker.idleMillis(500)).isEqualTo(idleMillis);
     }
 
     @Test
@@ -39,6 +48,7 @@ class ReplicaTransferTrackerTest {
                     2,
                     1,
                     50_000,
+                    true,
                     probe * 100L);
         }
         assertThat(tracker.idleMillis(1_000)).isEqualTo(700);
@@ -46,7 +56,7 @@ class ReplicaTransferTrackerTest {
 
     @Test
     void unknownConnectionsCountAsSilent() {
-        tracker.update(Map.of(), 1, 2, 0, 500);
+        tracker.update(Map.of(), 1, 2, 0, true, 500);
         assertThat(tracker.syncReplicaResponds()).isFalse();
     }
 }
