@@ -76,6 +76,12 @@ final class ClientEviction {
         if (wasPrimary && role == TargetRole.REPLICA && endNanos == UNSET) {
             endNanos = nowNanos + periodNanos;
         }
+        if (role == TargetRole.REBUILT) {
+            // The period begins after the rebuild. A rebuild stops or blocks the server, so failures are expected.
+            endNanos = UNSET;
+            lastRound = false;
+            failure = null;
+        }
     }
 
     /** Ends the eviction early. */

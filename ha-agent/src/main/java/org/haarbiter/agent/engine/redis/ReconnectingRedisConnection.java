@@ -44,7 +44,7 @@ final class ReconnectingRedisConnection implements AutoCloseable {
 
     /**
      * Runs the callback on the connection. Retries once if the connection was lost while the process is alive, for
-     * example by a CLIENT KILL.
+     * example by a CLIENT KILL. The agent's own kills cannot spare a connection that is still logging in.
      */
     <T> T withConnection(RedisProcess server, long deadlineNanos, Callback<T> callback) throws RedisException {
         try {
@@ -56,12 +56,10 @@ final class ReconnectingRedisConnection implements AutoCloseable {
             throw RedisException.noResponse("the agent is being stopped");
         }
         try {
-            boolean wasOpen = connection != null && instance.equals(server.instance());
             try {
                 return attempt(server, deadlineNanos, callback);
             } catch (RedisException e) {
-                if (!wasOpen
-                        || e.kind() != RedisException.Kind.CONNECTION_LOST
+                if (e.kind() != RedisException.Kind.CONNECTION_LOST
                         || server.process().pollExit() != null) {
                     throw e;
                 }

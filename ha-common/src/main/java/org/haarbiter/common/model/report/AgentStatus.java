@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  * @param requestedLeaseMillis the shortest lease that the agent could safely work with now, in ms; 0 for the full lease
  * @param primaryUnreachableEpoch the epoch whose primary's host responds to none of this replica's probes; 0 if it
  *     responds or is not probed
- * @param commandFailure why the agent's last command to the server failed, as a sentence; empty if it did not, or a
- *     promotion only ran out of time
+ * @param commandFailure why the agent's last command to the server failed, as a sentence; empty if it did not, if it
+ *     only disconnected clients, or if a promotion only ran out of time
  * @param acksDisabled true if the server replicates without acks, as the goal with this stamp says
  * @param kills the latest kills of the server, oldest first
  * @param switchoverRequest why the member should not be the primary

@@ -2,6 +2,7 @@ package org.haarbiter.system.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -818,6 +819,10 @@ abstract class EngineContract<S extends DatabaseServer> {
                         totals.add(total);
                         observations.add(oldPrimary.probe());
                         fence(oldPrimary);
+                        // It fails while the server is down, and must not end the rebuild's own sessions.
+                        catchThrowableOfType(
+                                EngineException.class,
+                                () -> oldPrimary.engine.disconnectClients(Duration.ofSeconds(1)));
                         assertThatThrownBy(() -> oldPrimary.engine.follow(
                                         new FollowRequest(primary.server.address(), false), EngineNode.TIMEOUT))
                                 .hasMessageContaining("rebuild");
