@@ -30,7 +30,7 @@ public record ApplyBacklog(long size, long applyMillis, Rates rates, long gainin
 
     /** The backlog of a replica that keeps up. */
     static final ApplyBacklog NONE =
-            new ApplyBacklog(0, 0, new Rates(0, 0, 0, -1, 0, 0), Long.MAX_VALUE, Long.MAX_VALUE);
+            new ApplyBacklog(0, 0, new Rates(0, 0, 0, -1, 0, 0, 0), Long.MAX_VALUE, Long.MAX_VALUE);
 
     /** Less lag is normal under load. Ignoring it spares a large fleet the parsing of positions at each heartbeat. */
     private static final long MIN_LAG_MILLIS = 250;
@@ -44,6 +44,12 @@ public record ApplyBacklog(long size, long applyMillis, Rates rates, long gainin
     private static final double MAX_SAMPLE_SECONDS = 1;
 
     /**
+     * A burst of input has ended once the backlog has shrunk for this long. The average would hide that for several
+     * windows.
+     */
+    private static final double BURST_END_SECONDS = 1;
+
+    /**
      * Moving averages. Each sample lasts from one progress of the applier to the next.
      *
      * @param nanos when the last sample ended
@@ -53,6 +59,7 @@ public record ApplyBacklog(long size, long applyMillis, Rates rates, long gainin
      *     age
      * @param receivedPerSecond the average input
      * @param appliedPerSecond the average output; 0 if unknown
+     * @param shrinkingSeconds for how long the backlog has shrunk in every sample
      */
     public record Rates(
             long nanos,
@@ -60,21 +67,27 @@ public record ApplyBacklog(long size, long applyMillis, Rates rates, long gainin
             long applied,
             double weightSeconds,
             double receivedPerSecond,
-            double appliedPerSecond) {
+            double appliedPerSecond,
+            double shrinkingSeconds) {
         private Rates next(long nowNanos, long nowReceived, long nowApplied) {
             if (weightSeconds < 0) {
-                return new Rates(nowNanos, nowReceived, nowApplied, 0, 0, 0);
+                return new Rates(nowNanos, nowReceived, nowApplied, 0, 0, 0, 0);
             }
             double seconds = (nowNanos - nanos) / 1e9;
             double weight = Math.min(seconds, MAX_SAMPLE_SECONDS);
             double total = Math.min(weightSeconds + weight, WINDOW_SECONDS);
+            double input = (nowReceived - received) / seconds;
+            double output = (nowApplied - applied) / seconds;
+            double shrinking = input < output ? shrinkingSeconds + seconds : 0;
+            boolean burstEnded = shrinking >= BURST_END_SECONDS && receivedPerSecond > appliedPerSecond;
             return new Rates(
                     nowNanos,
                     nowReceived,
                     nowApplied,
                     total,
-                    receivedPerSecond + ((nowReceived - received) / seconds - receivedPerSecond) * weight / total,
-                    appliedPerSecond + ((nowApplied - applied) / seconds - appliedPerSecond) * weight / total);
+                    burstEnded ? input : receivedPerSecond + (input - receivedPerSecond) * weight / total,
+                    appliedPerSecond + (output - appliedPerSecond) * weight / total,
+                    shrinking);
         }
 
         private long catchUpMillis(long size) {
@@ -98,7 +111,7 @@ public record ApplyBacklog(long size, long applyMillis, Rates rates, long gainin
         Rates newRates = rates;
         long untilNanos = gainingUntilNanos;
         if (size == 0 || received < rates.received() || applied < rates.applied()) {
-            newRates = new Rates(nowNanos, received, applied, -1, 0, 0);
+            newRates = new Rates(nowNanos, received, applied, -1, 0, 0, 0);
             untilNanos = nowNanos;
         } else if (applied > rates.applied() && nowNanos > rates.nanos()) {
             newRates = rates.next(nowNanos, received, applied);

@@ -19,21 +19,23 @@ import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.haarbiter.testkit.server.SqlServer;
 import org.haarbiter.testkit.workload.WriteWorkload;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * Switches of a MariaDB group whose replicas have a backlog. Its statements sleep on the replicas, so their duration
+ * Switches of a SQL group whose replicas have a backlog. Its statements sleep on the replicas, so their duration
  * does not depend on the CPU.
  */
 @Tag("operations")
 class ApplyBacklogIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    @Test
-    void switchesAllowForTheBacklog() throws Exception {
+    @ParameterizedTest
+    @EnumSource(names = {"MYSQL", "MARIADB"})
+    void switchesAllowForTheBacklog(TestClusterSpec.Engine engine) throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-backlog-");
         System.out.println("logs are kept in " + workDir + " if this fails");
-        TestClusterSpec spec = TestClusterSpec.of(TestClusterSpec.Engine.MARIADB, workDir, true)
+        TestClusterSpec spec = TestClusterSpec.of(engine, workDir, true)
                 .withOneMaster()
                 .withMembers(3)
                 .inOneSite();
@@ -73,7 +75,7 @@ class ApplyBacklogIT {
         assertThat(estimateMillis(view)).isBetween(remainingMillis / 2, remainingMillis * 2);
 
         assertThat(HactlRunner.capture(cluster, "switchover", GROUP, "--reason=test")
-                        .out())
+                        .combined())
                 .contains("catches up", "is writable");
     }
 
