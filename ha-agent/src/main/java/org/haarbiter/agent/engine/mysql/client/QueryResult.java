@@ -12,7 +12,7 @@ public final class QueryResult {
     private final List<String> columns = new ArrayList<>();
     private final List<List<@Nullable String>> rows = new ArrayList<>();
 
-    void addColumn(String name) {
+    public void addColumn(String name) {
         columns.add(name.toLowerCase(Locale.ROOT));
     }
 

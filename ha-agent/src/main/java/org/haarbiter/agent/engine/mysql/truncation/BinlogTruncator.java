@@ -46,9 +46,11 @@ import org.slf4j.LoggerFactory;
 public final class BinlogTruncator implements LogTruncator {
     private static final Logger LOG = LoggerFactory.getLogger(BinlogTruncator.class);
 
-    private static final String FILES_SQL = "SELECT @@global.log_bin_index, @@global.innodb_data_home_dir,"
-            + " @@global.innodb_data_file_path, @@global.innodb_temp_data_file_path,"
-            + " (SELECT GROUP_CONCAT(ENGINE) FROM information_schema.ENGINES WHERE XA='YES'), @@global.log_bin_basename";
+    private static final String FILES_SQL = "SELECT @@global.log_bin_index AS log_index,"
+            + " @@global.innodb_data_home_dir AS home, @@global.innodb_data_file_path AS data_files,"
+            + " @@global.innodb_temp_data_file_path AS temp_files,"
+            + " (SELECT GROUP_CONCAT(ENGINE) FROM information_schema.ENGINES WHERE XA='YES') AS xa_engines,"
+            + " @@global.log_bin_basename AS log_basename";
 
     /**
      * The error codes mean that a page is newer than the end of the redo log. MySQL then starts, but its data may be
@@ -56,9 +58,10 @@ public final class BinlogTruncator implements LogTruncator {
      * truncation, in seconds since 1970. The last column is 1 if the running process has recovered a binary log:
      * MY-010229 then follows the last start, MY-010116.
      */
-    private static final String VERIFY_SQL = "SELECT @@global.gtid_executed, @@global.innodb_force_recovery, COUNT(*),"
+    private static final String VERIFY_SQL = "SELECT @@global.gtid_executed AS executed,"
+            + " @@global.innodb_force_recovery AS force_recovery, COUNT(*) AS future_pages,"
             + " (SELECT MAX(IF(ERROR_CODE='MY-010229', LOGGED, NULL)) > MAX(IF(ERROR_CODE='MY-010116', LOGGED, NULL))"
-            + " FROM performance_schema.error_log)"
+            + " FROM performance_schema.error_log) AS recovered"
             + " FROM performance_schema.error_log WHERE ERROR_CODE IN ('MY-012562', 'MY-011971') AND UNIX_TIMESTAMP(LOGGED) >= ";
 
     private final Path dataDirectory;
@@ -99,18 +102,19 @@ public final class BinlogTruncator implements LogTruncator {
         disarm(true);
         try {
             QueryResult row = server.query(FILES_SQL);
-            if (!row.text(0, 4).equals("InnoDB")) {
-                throw new EngineException(
-                        "the engines with two-phase commit are " + row.text(0, 4) + " (must be only InnoDB)");
+            if (!row.text(0, "xa_engines").equals("InnoDB")) {
+                throw new EngineException("the engines with two-phase commit are " + row.text(0, "xa_engines")
+                        + " (must be only InnoDB)");
             }
-            Path home = dataDirectory.resolve(row.text(0, 1));
-            Path temp = home.resolve(row.text(0, 3).split(":", 2)[0]);
+            Path home = dataDirectory.resolve(row.text(0, "home"));
+            Path temp = home.resolve(row.text(0, "temp_files").split(":", 2)[0]);
             DurableFiles.requireServerFile(temp, dataDirectory);
             DurableFiles.replace(
                     primaryFile,
-                    stamp.groupId() + "\n" + stamp.epoch() + "\n" + dataDirectory.resolve(row.text(0, 0)) + "\n"
-                            + home.resolve(row.text(0, 2).split(":", 2)[0]) + "\n" + temp + "\n"
-                            + dataDirectory.resolve(row.text(0, 5)) + "\n");
+                    stamp.groupId() + "\n" + stamp.epoch() + "\n" + dataDirectory.resolve(row.text(0, "log_index"))
+                            + "\n"
+                            + home.resolve(row.text(0, "data_files").split(":", 2)[0]) + "\n" + temp + "\n"
+                            + dataDirectory.resolve(row.text(0, "log_basename")) + "\n");
             Path candidate = dataDirectory.resolve(armedLink.getFileName() + ".new");
             Files.deleteIfExists(candidate);
             Files.createLink(candidate, temp);
@@ -335,9 +339,9 @@ public final class BinlogTruncator implements LogTruncator {
             // A deleted marker yields 0, so that every message counts.
             QueryResult row = server.query(VERIFY_SQL + markerFile.toFile().lastModified() / 1_000);
             if (current.state() == State.UNREADABLE
-                    || !row.text(0, 1).equals("0")
-                    || !row.text(0, 2).equals("0")
-                    || !row.text(0, 3).equals("1")
+                    || !row.text(0, "force_recovery").equals("0")
+                    || !row.text(0, "future_pages").equals("0")
+                    || !row.text(0, "recovered").equals("1")
                     || !current.hasOneLaterLog()
                     // A start without the hook may have read the old UUID before it waited for InnoDB's lock.
                     || !ServerUuidFile.exists(dataDirectory)) {
@@ -347,7 +351,8 @@ public final class BinlogTruncator implements LogTruncator {
                 store(current.with(State.FAILED));
                 throw new EngineException("the truncation of the binary log cannot be verified; rebuild the member");
             }
-            MysqlGtidSet committed = current.gtids().minus(current.gtids().minus(MysqlGtidSet.parse(row.text(0, 0))));
+            MysqlGtidSet committed =
+                    current.gtids().minus(current.gtids().minus(MysqlGtidSet.parse(row.text(0, "executed"))));
             store(current.with(committed.isEmpty() ? State.ROLLED_BACK : State.FAILED));
             if (committed.isEmpty()) {
                 LOG.info("verified the truncation: crash recovery rolled back {}", current.gtids());

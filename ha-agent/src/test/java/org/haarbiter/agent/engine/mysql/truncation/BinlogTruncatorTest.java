@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
@@ -40,6 +41,14 @@ class BinlogTruncatorTest {
 
     private boolean generatesUuid = true;
 
+    /** A result whose columns have the statement's aliases. */
+    static QueryResult rowOf(String sql, List<String> values) {
+        QueryResult result = new QueryResult();
+        Pattern.compile(" AS (\\w+)").matcher(sql).results().forEach(alias -> result.addColumn(alias.group(1)));
+        result.addRow(new ArrayList<>(values));
+        return result;
+    }
+
     private BinlogTruncator agent() {
         return new BinlogTruncator(data, state, new RebuildMarker(state), sql -> {
             if (response.isEmpty()) {
@@ -48,9 +57,7 @@ class BinlogTruncatorTest {
             if (generatesUuid && Files.notExists(data.resolve("auto.cnf"))) {
                 assertThatCode(() -> Files.createFile(data.resolve("auto.cnf"))).doesNotThrowAnyException();
             }
-            QueryResult result = new QueryResult();
-            result.addRow(new ArrayList<>(response));
-            return result;
+            return rowOf(sql, response);
         });
     }
 

@@ -4,10 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
-import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.formats.StateSample;
 import org.haarbiter.agent.formats.StateSample.Growth;
 import org.haarbiter.common.model.EpochStamp;
@@ -57,8 +55,8 @@ public final class TruncationStateSamples {
     }
 
     private static BinlogTruncator truncator(Path directory) {
-        QueryResult files = new QueryResult();
-        files.addRow(new ArrayList<>(List.of("binlog.index", "", "ibdata1:12M", "ibtmp1:12M", "InnoDB", "binlog")));
-        return new BinlogTruncator(directory, directory, new RebuildMarker(directory), sql -> files);
+        List<String> files = List.of("binlog.index", "", "ibdata1:12M", "ibtmp1:12M", "InnoDB", "binlog");
+        return new BinlogTruncator(
+                directory, directory, new RebuildMarker(directory), sql -> BinlogTruncatorTest.rowOf(sql, files));
     }
 }
