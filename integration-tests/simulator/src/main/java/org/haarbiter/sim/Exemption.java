@@ -17,6 +17,7 @@ enum Exemption {
     RESTARTED_REDIS("A restarted primary resumes with what it had persisted"),
     RESTORED_MASTERS("explanation/design-notes.md", "A restored log carries no marker"),
     LATE_REPLICA("reference/configuration.md", "how long the leader waits for the remaining reachable ones"),
+    NO_PROOF("explanation/guarantees.md", "only with the proof below"),
     MANUAL_REBUILD("explanation/design-notes.md", "has errant transactions after any other failover"),
     ELECTION_EXCEEDS_LAG_LIMIT("explanation/design-notes.md", "Allow a few seconds more for an election");
 

@@ -16,6 +16,7 @@ import org.haarbiter.common.model.goal.RoleGoal;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.Rule;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Invariants;
@@ -1014,11 +1015,7 @@ final class InvariantChecker {
         }
     }
 
-    /**
-     * Returns a running server of a lossless group that provably has every acknowledged write; null if there is none. A
-     * restarted MariaDB server may have dropped acknowledged writes, so for MariaDB all replicas must also report a
-     * complete history.
-     */
+    /** Returns a running server of a lossless group that provably has every acknowledged write; null for none. */
     @Nullable
     String serverWithAllWrites(SimGroup group) {
         GroupHistory history = history(group.name);
@@ -1029,22 +1026,28 @@ final class InvariantChecker {
         }
         for (SimServer server : group.servers) {
             if (group.isLossless()
-                    && (group.kind == ReplicationProtocol.MYSQL || replicasHaveFullHistory(group))
                     && server.isResponsive()
                     && !server.rebuilding
                     && !server.brokenApplier
                     && history.ledger.missingFrom(server).stream().noneMatch(Write::isGuaranteed)
-                    && coversMinPosition(group, server)
-                    && !primaryHasErrantWrites(group, server)
-                    // A replica with a broken applier may have additional writes, and the masters cannot rule out that
-                    // they were acknowledged.
-                    && group.servers.stream()
-                            .noneMatch(
-                                    other -> other.brokenApplier && other.firstClientWriteMissingFrom(server) != 0)) {
+                    && !world.excuses(Exemption.NO_PROOF, !canProveAllWrites(group, server))) {
                 return server.name;
             }
         }
         return null;
+    }
+
+    /** False if the masters cannot know that this server has every acknowledged write. */
+    private boolean canProveAllWrites(SimGroup group, SimServer server) {
+        // A restarted MariaDB server may have dropped acknowledged writes.
+        return (group.kind == ReplicationProtocol.MYSQL || replicasHaveFullHistory(group))
+                && coversMinPosition(group, server)
+                && !primaryHasErrantWrites(group, server)
+                // The additional writes of a replica with a broken applier may have been acknowledged.
+                && group.servers.stream()
+                        .noneMatch(other -> other.brokenApplier && other.firstClientWriteMissingFrom(server) != 0)
+                // No replica is sealed until an operator has abandoned the candidate that cannot become writable.
+                && !world.isBlockedBy(group, Rule.CANDIDATE_LOST);
     }
 
     /**

@@ -1,5 +1,6 @@
 package org.haarbiter.sim;
 
+import java.util.List;
 import java.util.Objects;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.master.core.observed.RebuildLimits;
@@ -78,6 +79,27 @@ final class RebuildFaults {
                                                 .snapshot(group.name(), leader.clock(), world.timestampMillis()),
                                         member)
                                 == null);
+    }
+
+    /**
+     * The only operator's command in an unattended run. The leader must not erase a cancelled commit that the primary
+     * lacks. If every other member has one, commits wait until an operator rebuilds one of these members.
+     */
+    static void rebuildIfAllHaveCancelledCommits(World world, SimGroup simGroup) {
+        Group group = world.committed(simGroup);
+        SimMaster leader = world.leader();
+        if (leader == null || group == null || !group.phase().isSteady()) {
+            return;
+        }
+        SimServer primary = simGroup.server(group.primary());
+        List<SimServer> others =
+                simGroup.servers.stream().filter(server -> server != primary).toList();
+        if (world.excuses(
+                Exemption.MANUAL_REBUILD,
+                others.stream().allMatch(server -> server.hasCancelledCommitsMissingFrom(primary)))) {
+            leader.command(
+                    new AdminCommand.Rebuild(group.name(), others.get(0).name, null, 0, "operator", "commits wait"));
+        }
     }
 
     /** Names a member that the leader has yet to rebuild; null if there is none. */

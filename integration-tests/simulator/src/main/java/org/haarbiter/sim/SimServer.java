@@ -1127,6 +1127,11 @@ final class SimServer extends SimProcess {
         commitAcknowledged();
     }
 
+    boolean hasCancelledCommitsMissingFrom(SimServer other) {
+        return firstMissingFrom(other) != 0
+                && !group.kind.parse(other.appliedText()).covers(group.kind.parse(cancelledUpTo));
+    }
+
     private void recordUnackedBoundary() {
         moveUnackedBoundary();
         boundaryOutdated = false;

@@ -352,6 +352,9 @@ public final class Simulation {
                     // Each event checks the invariants it could break.
                 }
                 nextCheck += SECOND / 2;
+                if (world.config.unattended() && nextCheck > healedNanos + 2 * GRACE_PERIOD) {
+                    RebuildFaults.rebuildIfAllHaveCancelledCommits(world, group);
+                }
             }
             String reason = world.invariants.unhealthyReason(group, healedNanos);
             if (reason != null) {
@@ -601,8 +604,7 @@ public final class Simulation {
                 } else if (!waiting && world.explain(group.name).contains("accept-data-loss")) {
                     world.count("operator-accepted-data-loss");
                     String completeServer = world.invariants.serverWithAllWrites(group);
-                    // Exception: the command that abandons a candidate that cannot become writable loses no data.
-                    if (completeServer != null && !world.isBlockedBy(group, Rule.CANDIDATE_LOST)) {
+                    if (completeServer != null) {
                         throw new InvariantChecker.Violation(
                                 "15 no needless data-loss override",
                                 "an operator must accept data loss although " + completeServer
