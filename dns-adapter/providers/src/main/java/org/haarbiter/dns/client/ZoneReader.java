@@ -36,8 +36,8 @@ public final class ZoneReader {
     private static final int MAX_QUERIES = 20_000;
 
     /**
-     * A local-use EDNS option (RFC 6891 9). It makes the embedded DNS server return the default answer, which its
-     * secondaries hold, instead of a regional answer. Other servers must ignore unknown options (RFC 6891 6.1.2).
+     * A local-use EDNS option (RFC 6891 9). It makes the embedded DNS server return the default answer instead of a
+     * regional answer. Other servers must ignore unknown options (RFC 6891 6.1.2).
      */
     public static final int OPTION_DEFAULT_ANSWER = 65_001;
 

@@ -47,8 +47,8 @@ import org.slf4j.LoggerFactory;
  * yet committed. One session waits for its whole commit group, and all later commits queue behind that session.
  *
  * <p>Invariant: while acks are required, the agent ends a wait only if the replicas have the commit, or if no client
- * can be told that it succeeded. These events end a wait. A # marks a method of this class, and
- * a client that is told nothing has lost its connection first.
+ * can be told that it succeeded. These events end a wait. A # marks a method of this class, and a client that is told
+ * nothing has lost its connection first. A server is offline if it was fenced while commits waited.
  *
  * <pre>
  * event                    | when                                                    | the commit  | client is told
@@ -62,8 +62,10 @@ import org.slf4j.LoggerFactory;
  *                          | position, or #remove or #keepForPromotion is impossible |             |
  * BlockedCloneResolver     | it has waited 5 s, and blocks the backup for a rebuild  | completes   | nothing
  * #disableOnReplica        | it is the applier's, on a former primary                | completes   | no client
- * #killIfNoAckCanCome, the | a shutdown hangs, or the agent's own acks keep failing; | left to the | nothing
- *   fence's kill, a crash  | the server cannot be fenced in time                     | recovery    |
+ * #killIfNoAckCanCome      | a shutdown hangs, or the agent's own acks keep failing  | (3)         | nothing
+ * the fence's kill         | the server cannot be fenced in time                     | (3)         | nothing
+ * a crash                  | at any time                                             | (3)         | nothing
+ * SqlReleasePlan           | hactl release turns semi-sync off again                 | completes   | success
  * -------------------------+---- not by the agent; each can lose a write ------------+-------------+---------------
  * KILL QUERY or KILL       | a query timeout or an operator hits the waiting session | completes   | success (1)
  * semi-sync is turned off  | an operator changes its settings                        | completes   | success (2)
@@ -71,7 +73,8 @@ import org.slf4j.LoggerFactory;
  * </pre>
  *
  * <p>(1) {@code StalledCommitGuard} forestalls that with {@code KILL SOFT}, and {@link CancelledCommitTracker} reports
- * the commits that get past it. (2) {@link MariadbStatusReader} then reports that no acks are required.
+ * the commits that get past it. (2) {@link MariadbStatusReader} then reports that no acks are required. (3) Crash
+ * recovery completes the commit, or rolls it back.
  *
  * <p>These do not end a wait: the loss of all replicas, a reset of the client's connection, {@code max_statement_time},
  * {@code KILL SOFT}, and a fence that does not kill the server. {@code KILL SOFT} only closes the connection.
