@@ -1,7 +1,7 @@
 # gRPC servers that implement grpc.health.v1.Health.
 #   hactl endpoint set cart --file grpc.yaml --reason "..."
 check:
-  kind: grpc
+  kind: grpc  # experimental
   port: 50051
   service: shop.Cart # omit it to check the whole server
   tls: false

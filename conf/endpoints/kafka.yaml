@@ -2,7 +2,7 @@
 # so use kafka-controller.yaml too.
 #   hactl endpoint set kafka --file kafka.yaml --reason "..."
 check:
-  kind: kafka
+  kind: kafka  # experimental
   port: 9092
 endpoints:
   broker-1: {address: 192.0.2.11}

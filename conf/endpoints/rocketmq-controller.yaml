@@ -1,7 +1,7 @@
 # RocketMQ controllers, at the port in controllerDLegerPeers.
 #   hactl endpoint set rocketmq-controller --file rocketmq-controller.yaml --reason "..."
 check:
-  kind: rocketmq-controller
+  kind: rocketmq-controller  # experimental
   port: 9878
 endpoints:
   controller-1: {address: 192.0.2.11}

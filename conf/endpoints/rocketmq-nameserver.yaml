@@ -1,7 +1,7 @@
 # RocketMQ name servers. A name server passes even if no broker is registered.
 #   hactl endpoint set rocketmq-nameserver --file rocketmq-nameserver.yaml --reason "..."
 check:
-  kind: rocketmq-nameserver
+  kind: rocketmq-nameserver  # experimental
   port: 9876
 endpoints:
   names-1: {address: 192.0.2.11}

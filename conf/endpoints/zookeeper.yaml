@@ -1,7 +1,7 @@
 # A ZooKeeper ensemble. If 4lw.commands.whitelist is set, it must include srvr.
 #   hactl endpoint set zookeeper --file zookeeper.yaml --reason "..."
 check:
-  kind: zookeeper
+  kind: zookeeper  # experimental
   port: 2181
 endpoints:
   zk-1: {address: 192.0.2.11}
