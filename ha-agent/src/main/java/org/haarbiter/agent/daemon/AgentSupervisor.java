@@ -5,6 +5,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.haarbiter.agent.core.HandedOverLease;
+import org.haarbiter.agent.state.EpochFile;
 import org.haarbiter.common.logging.Logging;
 import org.haarbiter.common.model.report.SwitchoverRequest;
 import org.haarbiter.common.model.text.ErrorText;

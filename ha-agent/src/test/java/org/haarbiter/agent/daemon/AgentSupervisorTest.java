@@ -24,6 +24,7 @@ import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.memory.MemoryEngine;
 import org.haarbiter.agent.engine.memory.MemoryFleet;
 import org.haarbiter.agent.engine.memory.MemoryServer;
+import org.haarbiter.agent.state.EpochFile;
 import org.haarbiter.common.logging.LogSettings;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.HostPort;

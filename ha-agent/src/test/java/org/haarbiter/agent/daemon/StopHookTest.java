@@ -22,6 +22,7 @@ import org.haarbiter.agent.engine.elasticsearch.ElasticsearchSettings;
 import org.haarbiter.agent.engine.memory.MemoryEngine;
 import org.haarbiter.agent.engine.memory.MemoryFleet;
 import org.haarbiter.agent.engine.memory.MemoryServer;
+import org.haarbiter.agent.state.MarkerFile;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.report.ServerState;
 import org.junit.jupiter.api.Test;

@@ -160,6 +160,7 @@ class LayersTest {
             .resideInAnyPackage(
                     "org.haarbiter.agent.core..",
                     "org.haarbiter.agent.daemon..",
+                    "org.haarbiter.agent.state..",
                     "org.haarbiter.master..",
                     "org.haarbiter.dns..");
 

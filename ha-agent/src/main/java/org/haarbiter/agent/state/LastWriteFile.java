@@ -1,4 +1,4 @@
-package org.haarbiter.agent.daemon;
+package org.haarbiter.agent.state;
 
 import java.io.IOException;
 import java.nio.file.Path;
@@ -13,7 +13,7 @@ import org.slf4j.LoggerFactory;
  * other process knows when the outage began. Times are by the wall clock, in ms. Thread-safe; one thread at a time
  * calls {@link #persist}.
  */
-final class LastWriteFile {
+public final class LastWriteFile {
     private static final Logger LOG = LoggerFactory.getLogger(LastWriteFile.class);
     private static final String KEY = "writable-until";
 
@@ -23,7 +23,7 @@ final class LastWriteFile {
     private volatile long persistedMillis;
 
     /** Reads what an earlier agent has persisted. */
-    LastWriteFile(Path directory, long nowMillis) {
+    public LastWriteFile(Path directory, long nowMillis) {
         this.file = new StateFile(directory, "last-write");
         try {
             StateFile.Values values = file.read();
@@ -38,7 +38,7 @@ final class LastWriteFile {
      * Records the server's state, and returns {@link
      * org.haarbiter.common.model.report.AgentStatus#writableUntilMillis}. Never blocks.
      */
-    synchronized long update(boolean servesWrites, boolean replicates, long nowMillis) {
+    public synchronized long update(boolean servesWrites, boolean replicates, long nowMillis) {
         serving = servesWrites;
         lastMillis = servesWrites ? nowMillis : replicates ? 0 : lastMillis;
         return servesWrites ? 0 : lastMillis;
@@ -47,7 +47,7 @@ final class LastWriteFile {
     /**
      * Writes the file if it is outdated. Writes count as served until the next call, so that no outage is overstated.
      */
-    void persist(long intervalMillis) throws IOException {
+    public void persist(long intervalMillis) throws IOException {
         long millis;
         synchronized (this) {
             millis = serving ? lastMillis + intervalMillis : lastMillis;

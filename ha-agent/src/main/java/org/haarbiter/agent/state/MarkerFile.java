@@ -1,4 +1,4 @@
-package org.haarbiter.agent.daemon;
+package org.haarbiter.agent.state;
 
 import java.io.IOException;
 import java.nio.file.Path;
@@ -11,7 +11,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Persists what the core knows about a server process, for the next agent. Confined to the loop thread. */
-final class MarkerFile {
+public final class MarkerFile {
     private static final Logger LOG = LoggerFactory.getLogger(MarkerFile.class);
 
     private final StateFile file;
@@ -22,22 +22,22 @@ final class MarkerFile {
     }
 
     /** The file of {@link org.haarbiter.agent.core.AgentCore#completenessMarker}. */
-    static MarkerFile completeness(Path stateDirectory) {
+    public static MarkerFile completeness(Path stateDirectory) {
         return new MarkerFile(stateDirectory, "data-complete");
     }
 
     /** The file of {@link org.haarbiter.agent.core.AgentCore#replicationMarker}. */
-    static MarkerFile replication(Path stateDirectory) {
+    public static MarkerFile replication(Path stateDirectory) {
         return new MarkerFile(stateDirectory, "replication-started");
     }
 
-    void delete() throws IOException {
+    public void delete() throws IOException {
         file.delete();
         saved = "";
     }
 
     /** Reads the marker; empty if there is none. */
-    String read() throws IOException {
+    public String read() throws IOException {
         try {
             StateFile.Values values = file.read();
             saved = values == null ? "" : values.text("marker");
@@ -48,7 +48,7 @@ final class MarkerFile {
     }
 
     /** Writes the marker to the file, unless it is empty or unchanged. */
-    void update(String marker, Executor writer) {
+    public void update(String marker, Executor writer) {
         if (marker.isEmpty() || marker.equals(saved)) {
             return;
         }

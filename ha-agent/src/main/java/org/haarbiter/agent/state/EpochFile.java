@@ -1,4 +1,4 @@
-package org.haarbiter.agent.daemon;
+package org.haarbiter.agent.state;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -10,7 +10,7 @@ import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.common.model.EpochStamp;
 
 /** Persists the member's latest epoch and its stamp across agent restarts. Not thread-safe. */
-final class EpochFile {
+public final class EpochFile {
     private static final String NAME = "epoch";
     private static final Pattern FORMAT = Pattern.compile(
             "(\\d{1,18}) (\\d{1,18}) ([0-9a-f]{1,16}) ([0-9a-f]{1,16})(?: (\\S+))?(?:\n([0-9a-f]{32}))?");
@@ -21,14 +21,14 @@ final class EpochFile {
     private final Path releaseFile;
 
     /** Creates the directory if it does not exist. */
-    EpochFile(Path directory) throws IOException {
+    public EpochFile(Path directory) throws IOException {
         Files.createDirectories(directory);
         this.file = directory.resolve(NAME);
         this.releaseFile = directory.resolve("released-epoch");
     }
 
     /** Reads the stamp; {@link EpochStamp#NONE} if the member was never given an epoch. */
-    EpochStamp read() throws IOException {
+    public EpochStamp read() throws IOException {
         if (Files.exists(file)) {
             return parse(file);
         }
@@ -54,7 +54,7 @@ final class EpochFile {
     }
 
     /** Writes the stamp and syncs it to disk. */
-    void write(EpochStamp stamp) throws IOException {
+    public void write(EpochStamp stamp) throws IOException {
         store(file, stamp);
     }
 
@@ -68,12 +68,12 @@ final class EpochFile {
      * True if an agent with this state directory has accepted an epoch, so that its server may hold a lease. Also true
      * if that cannot be determined.
      */
-    static boolean exists(Path directory) {
+    public static boolean exists(Path directory) {
         return !Files.notExists(directory.resolve(NAME));
     }
 
     /** Replaces the stamp with that of a release, so that the next agent and the stop hook do not fence the server. */
-    void writeRelease(EpochStamp released) throws IOException {
+    public void writeRelease(EpochStamp released) throws IOException {
         store(
                 releaseFile,
                 new EpochStamp(released.groupId(), released.releasedEpoch(), 0, 0, "")

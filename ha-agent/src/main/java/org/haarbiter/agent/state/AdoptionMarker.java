@@ -1,4 +1,4 @@
-package org.haarbiter.agent.daemon;
+package org.haarbiter.agent.state;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
  * directory still knows that the server's lease will expire. The file identifies one process, so a marker in a backup
  * or clone has no effect. Confined to the loop thread.
  */
-final class AdoptionMarker {
+public final class AdoptionMarker {
     private static final Logger LOG = LoggerFactory.getLogger(AdoptionMarker.class);
 
     static final long RETRY_NANOS = 5_000_000_000L;
@@ -47,7 +47,7 @@ final class AdoptionMarker {
      * @param directory the server's data directory; null if there is none
      * @param diskExecutor runs the file operations in order; they may block on the server's disk
      */
-    AdoptionMarker(
+    public AdoptionMarker(
             String group, String member, Supplier<@Nullable Path> directory, Executor diskExecutor, Ticker ticker) {
         this.name = fileName(group, member);
         this.directory = directory;
@@ -61,7 +61,7 @@ final class AdoptionMarker {
     }
 
     /** True if the data directory has this member's marker, for any process; false for a null directory. */
-    static boolean exists(String group, String member, @Nullable Path directory) {
+    public static boolean exists(String group, String member, @Nullable Path directory) {
         return directory != null && Files.exists(directory.resolve(fileName(group, member)));
     }
 
@@ -73,7 +73,7 @@ final class AdoptionMarker {
      * @param adopted true if this agent has a goal other than observe
      * @param onFound receives {@code instance} on the disk executor's thread if a previous agent has marked it
      */
-    void update(String instance, boolean adopted, Consumer<String> onFound) {
+    public void update(String instance, boolean adopted, Consumer<String> onFound) {
         boolean retry = failure != null && ticker.nanos() - attemptNanos >= RETRY_NANOS;
         if (instance.equals(adopted ? writtenInstance : readInstance) && !retry) {
             return;
@@ -97,7 +97,7 @@ final class AdoptionMarker {
     /**
      * Deletes the marker, after any write that is still queued. The result fails with an {@link UncheckedIOException}.
      */
-    CompletableFuture<Void> delete() {
+    public CompletableFuture<Void> delete() {
         writtenInstance = "";
         return CompletableFuture.runAsync(
                 () -> {
@@ -114,8 +114,7 @@ final class AdoptionMarker {
     }
 
     /** The problem if the last attempt to read or write the marker failed; otherwise null. */
-    @Nullable
-    Problem problem() {
+    public @Nullable Problem problem() {
         return failure;
     }
 

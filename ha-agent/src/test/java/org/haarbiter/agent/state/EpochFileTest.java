@@ -1,4 +1,4 @@
-package org.haarbiter.agent.daemon;
+package org.haarbiter.agent.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package org.haarbiter.agent.daemon;
+package org.haarbiter.agent.state;
 
 import java.io.IOException;
 import java.math.BigDecimal;
@@ -14,7 +14,7 @@ import org.haarbiter.agent.process.ServerProcess;
  * Hands over the lease from a gracefully stopping agent to the next one. It is counted from the system uptime, a
  * monotonic clock that all processes share and that advances during suspend. Not thread-safe.
  */
-final class LeaseHandoverFile {
+public final class LeaseHandoverFile {
     private static final Path UPTIME = Path.of("/proc/uptime");
 
     /** The kernel reports uptime in hundredths of a second. */
@@ -30,10 +30,10 @@ final class LeaseHandoverFile {
      *     stored since the boot
      * @param fenceGraceNanos see {@link org.haarbiter.agent.core.AgentCore#handoverGraceNanos}
      */
-    record Handover(long remainingNanos, long fenceGraceNanos) {}
+    public record Handover(long remainingNanos, long fenceGraceNanos) {}
 
     /** Nanoseconds since boot, including time spent suspended. */
-    interface Clock {
+    public interface Clock {
         long nanos() throws IOException;
     }
 
@@ -42,11 +42,11 @@ final class LeaseHandoverFile {
      *
      * @param directory the directory, which must exist
      */
-    LeaseHandoverFile(Path directory) {
+    public LeaseHandoverFile(Path directory) {
         this(directory, LeaseHandoverFile::uptimeNanos);
     }
 
-    LeaseHandoverFile(Path directory, Clock uptime) {
+    public LeaseHandoverFile(Path directory, Clock uptime) {
         this.file = directory.resolve("lease-handover");
         this.uptime = uptime;
     }
@@ -54,7 +54,7 @@ final class LeaseHandoverFile {
     /**
      * Stores the lease for the next agent. No sync is needed: a host crash also stops the server that holds the lease.
      */
-    void write(long remainingNanos, long fenceGraceNanos) throws IOException {
+    public void write(long remainingNanos, long fenceGraceNanos) throws IOException {
         String line = ServerProcess.BOOT_ID + " " + uptime.nanos() + " " + (remainingNanos - RESOLUTION_NANOS) + " "
                 + fenceGraceNanos + "\n";
         try (FileChannel channel = DurableFiles.recreate(file)) {
@@ -67,7 +67,7 @@ final class LeaseHandoverFile {
      *
      * @param maxLeaseNanos the next agent's lease duration, which a reload may have shortened
      */
-    Handover consume(long maxLeaseNanos) throws IOException {
+    public Handover consume(long maxLeaseNanos) throws IOException {
         if (!Files.exists(file)) {
             return new Handover(Long.MIN_VALUE, 0);
         }

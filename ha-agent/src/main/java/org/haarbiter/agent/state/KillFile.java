@@ -1,4 +1,4 @@
-package org.haarbiter.agent.daemon;
+package org.haarbiter.agent.state;
 
 import java.io.IOException;
 import java.nio.file.Path;
@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
  * The latest kills of the server, for the masters' audit log. They are persisted, because the stop hook and the
  * watchdog have no connection to a master, and leave the report to the next agent. Thread-safe.
  */
-final class KillFile {
+public final class KillFile {
     private static final Logger LOG = LoggerFactory.getLogger(KillFile.class);
     private static final int WRITE_TIMEOUT_MILLIS = 1_000;
 
@@ -32,12 +32,12 @@ final class KillFile {
     private final List<ServerKill> unwritten = new ArrayList<>();
 
     /** Does not access the disk. */
-    KillFile(Path directory) {
+    public KillFile(Path directory) {
         this.file = new StateFile(directory, "server-kills");
     }
 
     /** Reads the file, to which other processes may have added. */
-    void load() {
+    public void load() {
         synchronized (writeLock) {
             List<ServerKill> stored = new ArrayList<>();
             try {
@@ -69,7 +69,7 @@ final class KillFile {
     }
 
     /** Forgets all kills, so that they are not logged again after another adoption. */
-    void delete() throws IOException {
+    public void delete() throws IOException {
         synchronized (writeLock) {
             file.delete();
             synchronized (this) {
@@ -80,12 +80,12 @@ final class KillFile {
     }
 
     /** The latest kills, oldest first. */
-    List<ServerKill> kills() {
+    public List<ServerKill> kills() {
         return kills;
     }
 
     /** Records a kill, and persists it in the background: a hung disk must not block a fence. */
-    void record(long atMillis, String reason) {
+    public void record(long atMillis, String reason) {
         synchronized (this) {
             kills = append(kills, new ServerKill(atMillis, reason));
             unwritten.add(kills.get(kills.size() - 1));
@@ -126,7 +126,7 @@ final class KillFile {
     }
 
     /** Waits up to a second until the latest kill is persisted. */
-    void awaitWritten() {
+    public void awaitWritten() {
         Thread thread = writer;
         if (thread != null) {
             DaemonThreads.join(thread, WRITE_TIMEOUT_MILLIS);
