@@ -1,5 +1,6 @@
 package org.haarbiter.agent.process;
 
+import java.io.BufferedReader;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -53,34 +54,44 @@ public final class SocketTable {
      */
     public record UnixListener(String path, int inode) {}
 
+    private interface RowHandler<T> {
+        void accept(T row) throws IOException;
+    }
+
     private SocketTable() {}
 
     /** The IPv4 and IPv6 listeners. A missing table, as on a host without IPv6, counts as empty. */
     public static List<TcpListener> tcpListeners(Path directory) throws IOException {
         List<TcpListener> listeners = new ArrayList<>();
-        for (String[] fields : tcpRows(directory)) {
+        forEachTcpRow(directory, fields -> {
             if (fields[3].equals(TCP_LISTENING)) {
                 listeners.add(new TcpListener(
                         address(fields[1]), Integer.parseUnsignedInt(fields[7]), Integer.parseUnsignedInt(fields[9])));
             }
-        }
+        });
         return listeners;
     }
 
-    private static List<String[]> tcpRows(Path directory) throws IOException {
-        List<String[]> rows = new ArrayList<>();
+    private static void forEachTcpRow(Path directory, RowHandler<String[]> handler) throws IOException {
         for (Path table : List.of(directory.resolve("tcp"), directory.resolve("tcp6"))) {
-            if (!Files.exists(table)) {
-                continue;
-            }
-            for (String line : Files.readAllLines(table, StandardCharsets.ISO_8859_1)) {
-                String[] fields = line.strip().split(" +", -1);
-                if (fields.length > 9) {
-                    rows.add(fields);
-                }
+            if (Files.exists(table)) {
+                forEachLine(table, line -> {
+                    String[] fields = line.strip().split(" +", -1);
+                    if (fields.length > 9) {
+                        handler.accept(fields);
+                    }
+                });
             }
         }
-        return rows;
+    }
+
+    /** The table of a busy host does not fit into the agent's heap. */
+    private static void forEachLine(Path table, RowHandler<String> handler) throws IOException {
+        try (BufferedReader reader = Files.newBufferedReader(table, StandardCharsets.ISO_8859_1)) {
+            for (String line = reader.readLine(); line != null; line = reader.readLine()) {
+                handler.accept(line);
+            }
+        }
     }
 
     /**
@@ -89,29 +100,29 @@ public final class SocketTable {
      */
     static Set<Integer> servingSockets(Path directory) throws IOException {
         Set<Integer> inodes = new HashSet<>();
-        for (String[] fields : tcpRows(directory)) {
+        forEachTcpRow(directory, fields -> {
             if (TCP_OPEN.contains(fields[3])) {
                 inodes.add(Integer.parseUnsignedInt(fields[9]));
             }
-        }
-        for (String line : Files.readAllLines(directory.resolve("unix"), StandardCharsets.ISO_8859_1)) {
+        });
+        forEachLine(directory.resolve("unix"), line -> {
             Matcher row = UNIX_NAMED.matcher(line);
             if (row.matches()) {
                 inodes.add((int) Long.parseLong(row.group(1)));
             }
-        }
+        });
         return inodes;
     }
 
     /** The Unix domain listeners that have a name. */
     public static List<UnixListener> unixListeners(Path directory) throws IOException {
         List<UnixListener> listeners = new ArrayList<>();
-        for (String line : Files.readAllLines(directory.resolve("unix"), StandardCharsets.ISO_8859_1)) {
+        forEachLine(directory.resolve("unix"), line -> {
             Matcher row = UNIX_LISTENER.matcher(line);
             if (line.contains(UNIX_LISTENING) && row.matches()) {
                 listeners.add(new UnixListener(row.group(2), (int) Long.parseLong(row.group(1))));
             }
-        }
+        });
         return listeners;
     }
 
