@@ -85,6 +85,13 @@ public final class MysqlConnection implements AutoCloseable {
     private int bufferStart;
     private int bufferEnd;
     private int sequence;
+
+    /** What remains to be discarded of a truncated row's current packet. */
+    private int bytesToSkip;
+
+    /** True if the next packet continues a truncated row. */
+    private boolean rowContinues;
+
     private Stage stage = Stage.GREETING;
     private String serverVersion = "";
     private long connectionId;
@@ -401,7 +408,7 @@ public final class MysqlConnection implements AutoCloseable {
         return new String(packet, skipLength(packet, offset), (int) readLength(packet, offset), StandardCharsets.UTF_8);
     }
 
-    private static List<@Nullable String> parseRow(byte[] packet) {
+    private List<@Nullable String> parseRow(byte[] packet) {
         List<@Nullable String> values = new ArrayList<>();
         int offset = 0;
         while (offset < packet.length) {
@@ -411,7 +418,9 @@ public final class MysqlConnection implements AutoCloseable {
             } else {
                 int size = (int) readLength(packet, offset);
                 offset = skipLength(packet, offset);
-                values.add(new String(packet, offset, size, StandardCharsets.UTF_8));
+                int kept = packet.length == maxKeptBytes() ? Math.min(size, packet.length - offset) : size;
+                String value = new String(packet, offset, kept, StandardCharsets.UTF_8);
+                values.add(kept < size ? value + QueryResult.TRUNCATED : value);
                 offset += size;
             }
         }
@@ -425,20 +434,40 @@ public final class MysqlConnection implements AutoCloseable {
         return MysqlException.rejected(code, PasswordRedactor.redactMessage(code, message, secrets));
     }
 
-    /** The next complete packet. On TIMEOUT, a partial packet stays buffered. */
+    private int maxKeptBytes() {
+        return lastQuery != null && resultState == ResultState.ROWS ? lastQuery.maxRowBytes() : Integer.MAX_VALUE;
+    }
+
+    /** Removes the next packet from the buffer, up to {@link #maxKeptBytes}; null if that has not arrived yet. */
+    private byte @Nullable [] takePacket() throws MysqlException {
+        int skipped = Math.min(bytesToSkip, bufferEnd - bufferStart);
+        bufferStart += skipped;
+        bytesToSkip -= skipped;
+        if (bufferEnd - bufferStart < 4) {
+            return null;
+        }
+        int size = (int) readInt(buffer, bufferStart, 3);
+        int kept = rowContinues ? 0 : Math.min(size, maxKeptBytes());
+        if (kept >= MAX_PACKET_BYTES) {
+            throw MysqlException.connectionLost("the server sent a packet larger than 16 MB");
+        }
+        if (bufferEnd - bufferStart < 4 + kept) {
+            return null;
+        }
+        sequence = (buffer[bufferStart + 3] & 0xff) + 1;
+        byte[] packet = rowContinues ? null : Arrays.copyOfRange(buffer, bufferStart + 4, bufferStart + 4 + kept);
+        bufferStart += 4 + kept;
+        bytesToSkip = size - kept;
+        rowContinues = size == MAX_PACKET_BYTES;
+        return packet == null ? takePacket() : packet;
+    }
+
+    /** Waits for the next packet. On TIMEOUT, a partial packet stays buffered. */
     private byte[] readPacket(Deadline deadline) throws MysqlException {
         while (true) {
-            if (bufferEnd - bufferStart >= 4) {
-                int size = (int) readInt(buffer, bufferStart, 3);
-                if (size >= MAX_PACKET_BYTES) {
-                    throw MysqlException.connectionLost("the server sent a packet larger than 16 MB");
-                }
-                if (bufferEnd - bufferStart >= 4 + size) {
-                    sequence = (buffer[bufferStart + 3] & 0xff) + 1;
-                    byte[] packet = Arrays.copyOfRange(buffer, bufferStart + 4, bufferStart + 4 + size);
-                    bufferStart += 4 + size;
-                    return packet;
-                }
+            byte[] packet = takePacket();
+            if (packet != null) {
+                return packet;
             }
             int count;
             try {

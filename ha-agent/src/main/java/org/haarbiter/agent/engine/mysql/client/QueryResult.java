@@ -8,6 +8,9 @@ import org.jspecify.annotations.Nullable;
 
 /** A result set with text values. Column names are case-insensitive. */
 public final class QueryResult {
+    /** Ends a value of which {@linkplain ResumableQuery#ResumableQuery(String, int) only the beginning} was kept. */
+    public static final String TRUNCATED = "[truncated]";
+
     private static final Pattern NUMBER = Pattern.compile("-?\\d{1,18}");
     private final List<String> columns = new ArrayList<>();
     private final List<List<@Nullable String>> rows = new ArrayList<>();

@@ -10,10 +10,26 @@ package org.haarbiter.agent.engine.mysql.client;
  */
 public final class ResumableQuery {
     private final String sql;
+    private final int maxRowBytes;
 
     /** Wraps statements that are separated by semicolons. */
     public ResumableQuery(String sql) {
+        this(sql, Integer.MAX_VALUE);
+    }
+
+    /**
+     * Wraps statements whose last column may exceed the agent's heap, such as the text of a client's statement.
+     *
+     * @param maxRowBytes the rest of a longer row is discarded, and its last value ends with
+     *     {@link QueryResult#TRUNCATED}. The other columns must fit
+     */
+    public ResumableQuery(String sql, int maxRowBytes) {
         this.sql = sql;
+        this.maxRowBytes = maxRowBytes;
+    }
+
+    int maxRowBytes() {
+        return maxRowBytes;
     }
 
     String sql() {
