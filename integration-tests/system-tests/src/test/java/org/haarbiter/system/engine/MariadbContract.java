@@ -29,6 +29,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
@@ -1031,6 +1032,49 @@ abstract class MariadbContract extends SqlContract {
         source.engine.follow(new FollowRequest(replica.server.address(), true), EngineNode.TIMEOUT);
         source.await("the later writes", obs -> rows(source).contains(4L));
         assertThat(source.probe().data().lostMillis()).isEqualTo(-1);
+    }
+
+    /** The first statement exceeds the agent's heap and the protocol's largest packet. The last is compressed. */
+    @Test
+    void restartedReplicaRecoversALargeRelayLogAcrossTimeouts() throws Exception {
+        startReplicatingPair();
+        EngineNode<SqlServer> source = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        replica.server.executeAsRoot("STOP SLAVE SQL_THREAD");
+        String largePackets = "SET GLOBAL max_allowed_packet=64*1024*1024";
+        source.server.executeAsRoot(largePackets);
+        source.server.executeAsRoot(
+                "SET sql_log_bin=1",
+                "EXECUTE IMMEDIATE CONCAT('INSERT /*', REPEAT('x', 40000000), '*/ INTO app.writes (id) VALUES (2)')",
+                "BEGIN",
+                "FOR i IN 3..5000 DO INSERT INTO app.writes (id) VALUES (i); END FOR",
+                "COMMIT",
+                "SET GLOBAL log_bin_compress=1",
+                "CREATE TABLE app.last (id INT) COMMENT '" + "x".repeat(500) + "'");
+        String written = source.probe().received();
+        String instance = replica.await("all received", obs -> obs.received().equals(written))
+                .instance();
+        assertThat(Long.parseLong(defaultChannelValue(replica.server, "Relay_Log_Space")))
+                .isGreaterThan(40_000_000);
+        source.server.kill9();
+        replica.server.kill9();
+        replica.server.awaitExit(EngineNode.TIMEOUT);
+        replica.server.start();
+        replica.server.awaitReady(EngineNode.TIMEOUT);
+        replica.server.executeAsRoot(largePackets);
+        replica.await(
+                "a new process", obs -> obs.fullResponse() && !obs.instance().equals(instance));
+
+        AtomicLong timeoutMillis = new AtomicLong();
+        Polling.await("the seal", EngineNode.TIMEOUT)
+                .ignoreException(EngineException.class)
+                .untilAsserted(() -> replica.engine.seal(Duration.ofMillis(timeoutMillis.addAndGet(10))));
+
+        Observation sealed = replica.await("the position", Observation::fullResponse);
+        assertThat(sealed.received()).isEqualTo(written);
+        assertThat(sealed.data().lostMillis()).isZero();
+        replica.await("all applied", obs -> obs.applied().equals(written));
+        assertThat(rows(replica)).hasSize(5_000);
     }
 
     @Test
