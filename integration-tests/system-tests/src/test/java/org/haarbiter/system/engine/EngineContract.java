@@ -2,7 +2,6 @@ package org.haarbiter.system.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -89,7 +88,10 @@ abstract class EngineContract<S extends DatabaseServer> {
         for (int i = 1; i <= count; i++) {
             addresses.add(new HostPort(addressPrefix() + i, 24_316));
         }
-        ReplicatedGroup<S> group = startGroup(workDir, addresses);
+        addNodes(startGroup(workDir, addresses));
+    }
+
+    final void addNodes(ReplicatedGroup<S> group) throws Exception {
         resources.add(group);
         for (S server : group.servers()) {
             EngineNode<S> node = newNode(server, TestAccount.AGENT.password());
@@ -819,10 +821,12 @@ abstract class EngineContract<S extends DatabaseServer> {
                         totals.add(total);
                         observations.add(oldPrimary.probe());
                         fence(oldPrimary);
-                        // It fails while the server is down, and must not end the rebuild's own sessions.
-                        catchThrowableOfType(
-                                EngineException.class,
-                                () -> oldPrimary.engine.disconnectClients(Duration.ofSeconds(1)));
+                        try {
+                            // This must not end the rebuild's own sessions.
+                            oldPrimary.engine.disconnectClients(Duration.ofSeconds(1));
+                        } catch (EngineException e) {
+                            System.out.println("the server is unavailable while " + stage + ": " + e.getMessage());
+                        }
                         assertThatThrownBy(() -> oldPrimary.engine.follow(
                                         new FollowRequest(primary.server.address(), false), EngineNode.TIMEOUT))
                                 .hasMessageContaining("rebuild");
