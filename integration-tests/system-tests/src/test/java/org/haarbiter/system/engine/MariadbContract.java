@@ -1035,21 +1035,32 @@ abstract class MariadbContract extends SqlContract {
     }
 
     /** The first statement exceeds the agent's heap and the protocol's largest packet. The last is compressed. */
-    @Test
-    void restartedReplicaRecoversALargeRelayLogAcrossTimeouts() throws Exception {
-        startReplicatingPair();
+    @ParameterizedTest
+    @ValueSource(strings = {"encrypt_binlog=OFF", "encrypt_binlog=ON"})
+    void restartedReplicaRecoversALargeRelayLogAcrossTimeouts(String encryption) throws Exception {
+        Path keys = Files.writeString(workDir.resolve("keys"), "1;" + "ab".repeat(32) + "\n");
+        List<String> settings = List.of(
+                encryption,
+                "plugin_load_add=file_key_management",
+                "file_key_management_filename=" + keys,
+                "max_allowed_packet=64M",
+                "log_bin_compress=ON");
+        addNodes(ReplicatedGroup.start(
+                Stream.of(1, 2)
+                        .map(id -> ServerSpec.of("db-" + id, new HostPort(addressPrefix() + id, 24_316), id, workDir)
+                                .withSettings(settings))
+                        .toList(),
+                this::newServer));
+        replicateFirstRow();
         EngineNode<SqlServer> source = nodes.get(0);
         EngineNode<SqlServer> replica = nodes.get(1);
         replica.server.executeAsRoot("STOP SLAVE SQL_THREAD");
-        String largePackets = "SET GLOBAL max_allowed_packet=64*1024*1024";
-        source.server.executeAsRoot(largePackets);
         source.server.executeAsRoot(
                 "SET sql_log_bin=1",
                 "EXECUTE IMMEDIATE CONCAT('INSERT /*', REPEAT('x', 40000000), '*/ INTO app.writes (id) VALUES (2)')",
                 "BEGIN",
                 "FOR i IN 3..5000 DO INSERT INTO app.writes (id) VALUES (i); END FOR",
                 "COMMIT",
-                "SET GLOBAL log_bin_compress=1",
                 "CREATE TABLE app.last (id INT) COMMENT '" + "x".repeat(500) + "'");
         String written = source.probe().received();
         String instance = replica.await("all received", obs -> obs.received().equals(written))
@@ -1060,8 +1071,6 @@ abstract class MariadbContract extends SqlContract {
         replica.server.kill9();
         replica.server.awaitExit(EngineNode.TIMEOUT);
         replica.server.start();
-        replica.server.awaitReady(EngineNode.TIMEOUT);
-        replica.server.executeAsRoot(largePackets);
         replica.await(
                 "a new process", obs -> obs.fullResponse() && !obs.instance().equals(instance));
 
@@ -1441,6 +1450,10 @@ abstract class MariadbContract extends SqlContract {
     /** The second server replicates from the first and has its first row. */
     private void startReplicatingPair() throws Exception {
         startNodes(2);
+        replicateFirstRow();
+    }
+
+    private void replicateFirstRow() throws Exception {
         EngineNode<SqlServer> source = nodes.get(0);
         EngineNode<SqlServer> replica = nodes.get(1);
         source.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);

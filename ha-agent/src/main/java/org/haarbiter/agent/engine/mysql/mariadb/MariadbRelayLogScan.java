@@ -13,6 +13,7 @@ import org.haarbiter.agent.engine.mysql.client.ResumableQuery;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.position.MariadbGtidSet;
 import org.haarbiter.common.time.Deadline;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the unapplied transactions in the relay logs of a restarted MariaDB replica. A busy replica's logs can take
@@ -99,7 +100,7 @@ final class MariadbRelayLogScan {
             boolean first = log.equals(start.log());
             if (!readLog(commands, deadline)) {
                 if (first) {
-                    throw MysqlException.rejected(UNREADABLE_LOG, log + " is missing or empty");
+                    throw MysqlException.rejected(UNREADABLE_LOG, log + " is missing");
                 }
                 break;
             }
@@ -117,9 +118,12 @@ final class MariadbRelayLogScan {
     private boolean readLog(CommandRunner commands, Deadline deadline) throws EngineException, MysqlException {
         while (true) {
             QueryResult events = readPage(commands, deadline);
+            if (events == null) {
+                return false;
+            }
             if (events.isEmpty() && pageOffset == FIRST_EVENT_OFFSET) {
                 // Every log starts with a format description, unless the server was killed while deleting it.
-                return false;
+                throw MysqlException.rejected(UNREADABLE_LOG, log + " is empty");
             }
             // No column has the offset of the next event, so a page begins with the last event of the one before.
             for (int row = eventCount == 0 ? 0 : 1; row < events.size(); row++) {
@@ -133,7 +137,9 @@ final class MariadbRelayLogScan {
         }
     }
 
-    private QueryResult readPage(CommandRunner commands, Deadline deadline) throws EngineException, MysqlException {
+    /** Null if there is no such log. */
+    private @Nullable QueryResult readPage(CommandRunner commands, Deadline deadline)
+            throws EngineException, MysqlException {
         String sql =
                 "SHOW RELAYLOG EVENTS IN " + SqlLiterals.quote(log) + " FROM " + pageOffset + " LIMIT " + pageEvents;
         try {
@@ -144,7 +150,7 @@ final class MariadbRelayLogScan {
             if (e.code() == UNREADABLE_LOG
                     && pageOffset == FIRST_EVENT_OFFSET
                     && String.valueOf(e.getMessage()).contains("Could not find target log")) {
-                return new QueryResult();
+                return null;
             }
             // A page of large events may never fit into one timeout.
             pageEvents = Math.max(2, pageEvents / 4);
@@ -156,11 +162,11 @@ final class MariadbRelayLogScan {
         String type = events.text(row, "Event_type");
         String info = events.text(row, "Info");
         eventCount++;
-        onlyFormatEvents &= type.equals("Format_desc");
+        onlyFormatEvents &= type.equals("Format_desc") || type.equals("Start_encryption");
         if (type.startsWith("X") || (type.startsWith("Query") && endsTransaction(info))) {
             onTransactionEnd();
         } else if (type.equals("Gtid")) {
-            singleStatement = !info.startsWith("BEGIN");
+            singleStatement = !info.startsWith("BEGIN") && !info.startsWith("XA START");
             onGtid(gtidsIn(info), events.number(row, "Pos", 0));
         } else if (type.equals("Gtid_list") && !info.endsWith(QueryResult.TRUNCATED)) {
             contiguous |= start.applied().covers(gtidsIn(info));
