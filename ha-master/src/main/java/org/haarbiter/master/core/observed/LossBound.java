@@ -137,11 +137,13 @@ public final class LossBound {
     private long fencedSinceNanos() {
         String primary = snapshot.adopted().primary();
         ReceivedReport lastReport = snapshot.reportOf(primary);
-        boolean fenced = lastReport != null
-                && !lastReport.report().writable()
-                && (snapshot.primaryExited()
-                        || lastReport.report().fencedEpoch()
-                                == snapshot.adopted().epoch());
-        return lastReport != null && fenced ? lastReport.sinceNanos(MemberClock.FENCED) : leases.leaseEndNanos(primary);
+        // Two reports of a read-only member prove nothing about the time between them: this master may have missed its
+        // whole time as the primary.
+        if (lastReport != null && snapshot.primaryExited()) {
+            return Math.max(lastReport.sinceNanos(MemberClock.STATE), lastReport.sinceNanos(MemberClock.TERM));
+        }
+        return lastReport != null && lastReport.isFenced(snapshot.adopted().epoch())
+                ? Math.max(lastReport.sinceNanos(MemberClock.FENCED), lastReport.sinceNanos(MemberClock.FENCED_EPOCH))
+                : leases.leaseEndNanos(primary);
     }
 }
