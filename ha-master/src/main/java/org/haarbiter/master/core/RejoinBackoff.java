@@ -53,7 +53,8 @@ final class RejoinBackoff {
         allowedFromNanos.merge(
                 member,
                 nowNanos + INTERVAL_NANOS - BURST_NANOS,
-                (last, first) -> Math.max(last + INTERVAL_NANOS, first));
+                // A replica that commits need joins the sync set despite its backoff, which must not add up.
+                (last, first) -> Math.max(Math.min(last, nowNanos) + INTERVAL_NANOS, first));
     }
 
     /** Whether a change of this member's node addresses may be logged now. */

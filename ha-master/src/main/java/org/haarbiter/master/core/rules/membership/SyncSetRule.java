@@ -118,11 +118,12 @@ public final class SyncSetRule {
                         "acks are turned on for " + names(refetching) + ", to fetch writes that a restart has lost");
     }
 
-    /** Only while another replica works, because any ack is better than none. */
+    /** Never while {@link #add} would undo it: any ack is better than none. */
     private @Nullable Fire startLeaving() {
         List<Member> working = workingSyncReplicas();
         // An agent reports what it was told. Only the primary shows that the acks arrive.
-        if (primary.report().syncReplicas() < working.size()
+        if (isUnserved()
+                || primary.report().syncReplicas() < working.size()
                 || Nanos.ofMillis(primary.report().waitingMillis())
                         >= snapshot.heartbeatTimeoutNanos(group.primary())) {
             return null;
@@ -138,7 +139,7 @@ public final class SyncSetRule {
                     "replicas outside site " + group.primaryMember().site()
                             + " acknowledge, so commits stop relying on " + names(local));
         }
-        for (Member replica : working.isEmpty() ? List.<Member>of() : group.syncReplicas()) {
+        for (Member replica : group.syncReplicas()) {
             String fault = fault(replica);
             if (fault != null) {
                 return change(
