@@ -166,10 +166,14 @@ public final class HighWaterMarks {
 
     private static Mark markOf(ReceivedReport received, boolean acksUnlogged) {
         MemberReport report = received.report();
+        // Even for a complete member: after another restart, its agent reports the same prior position again.
+        String prior = report.data().prior().position();
+        Position position =
+                prior.isEmpty() ? received.received() : report.protocol().parse(prior);
         return new Mark(
                 report.instance(),
-                received.comparablePosition(),
-                received.hasPriorPosition() ? received.comparablePosition() : received.applied(),
+                position,
+                prior.isEmpty() ? received.applied() : position,
                 acksUnlogged && report.requiredAcks() > 0 ? report.ackStatus().unackedUpTo() : "",
                 report.writableEpoch(),
                 received.arrivedNanos());

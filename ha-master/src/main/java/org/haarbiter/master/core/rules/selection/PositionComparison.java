@@ -162,14 +162,22 @@ final class PositionComparison {
             return related.stream().anyMatch(member::isBehind);
         }
         return others.stream()
-                .filter(position -> !(hasDataOfSelection(group, member) && group.predatesSelection(position)))
+                .filter(position -> !isEarlierHistory(group, position, member))
                 .anyMatch(member::isBehind);
     }
 
-    /** True if the member is the primary, and was not restored to a time before its selection. */
-    private static boolean hasDataOfSelection(Group group, ReceivedReport member) {
-        return member.report().member().equals(group.primary())
-                && (member.data().startVerified() || group.includesSelection(member.comparablePosition()));
+    /**
+     * True if the member is the primary, and a position of an unrelated history is known to precede its own. Redis
+     * remembers only two histories, and the end of each fence begins another, but the offset continues.
+     */
+    private static boolean isEarlierHistory(Group group, Position position, ReceivedReport member) {
+        if (!member.report().member().equals(group.primary())) {
+            return false;
+        }
+        Position own = member.comparablePosition();
+        return member.data().startVerified()
+                ? group.predatesSelection(position) || position.transactions() <= own.transactions()
+                : group.predatesSelection(position) && group.includesSelection(own);
     }
 
     static long lostMillis(ReceivedReport lastReport) {
