@@ -853,7 +853,7 @@ public final class AgentCore {
                         reconciler.requiredAcks(server, probes.fullResponseNanos()),
                         reconciler.waitingMillis(server, probes.fullResponseNanos()),
                         server.ackStatus().waitingCommits(),
-                        server.ackStatus().cancelledUpTo(),
+                        reconciler.cancelledUpTo(server, probes.fullResponseNanos()),
                         server.ackStatus().unackedUpTo(),
                         server.ackStatus().replicas()),
                 new MemberReport.DataStatus(

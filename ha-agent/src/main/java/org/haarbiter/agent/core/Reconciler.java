@@ -163,6 +163,23 @@ final class Reconciler {
     }
 
     /**
+     * The cancelled commits to report. A promotion gives up those that the server lacks, but an earlier response still
+     * has them. The leader would require them of every later primary.
+     */
+    String cancelledUpTo(Observation server, long fullResponseNanos) {
+        String cancelled = server.ackStatus().cancelledUpTo();
+        boolean outdated =
+                !cancelled.isEmpty() && mayBePromoted && fullResponseNanos <= promotedNanos && !server.writable();
+        return outdated
+                        && !capabilities
+                                .protocol()
+                                .parse(server.applied())
+                                .covers(capabilities.protocol().parse(cancelled))
+                ? ""
+                : cancelled;
+    }
+
+    /**
      * As {@link #requiredAcks}, but 0 until the server has shown its settings. A fence gets more time only if commits
      * do wait.
      */

@@ -50,7 +50,8 @@ final class AgentScenario {
     private static final String VERBS =
             "agent, probe, heartbeat, response, wait, stall, suspend, done, done-with, position, commit-wait, failed, exited,"
                     + " persisted, marker, renewed, peer-request, request-peer-lease, peer-response, stop, health,"
-                    + " grace-period, watchdog, check-lease, source-moved, start-confirmed, reload, command-failure";
+                    + " grace-period, watchdog, check-lease, source-moved, start-confirmed, reload, command-failure,"
+                    + " cancelled";
 
     private static final MemberIdentity IDENTITY =
             new MemberIdentity("shop", "db1", "north", ScenarioServer.address("db1"), new HostPort("db1", 7401), true);
@@ -130,6 +131,11 @@ final class AgentScenario {
                 line.requireAtMost(0);
                 print("reports a commit wait of "
                         + agent.report(HostStatus.NONE).waitingMillis() + " ms");
+            }
+            case "cancelled" -> {
+                line.requireAtMost(0);
+                print("cancelled up to '"
+                        + agent.report(HostStatus.NONE).ackStatus().cancelledUpTo() + "'");
             }
             case "start-confirmed" -> {
                 line.requireAtMost(0);

@@ -11,6 +11,7 @@ import org.haarbiter.common.model.report.CheckResults;
 import org.haarbiter.common.model.report.ClusterNode;
 import org.haarbiter.common.model.report.DataValidity;
 import org.haarbiter.common.model.report.PriorPosition;
+import org.haarbiter.common.model.report.ReplicaConnections;
 import org.haarbiter.common.model.report.ReplicationStatus;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.report.ServerStatus;
@@ -22,7 +23,7 @@ final class ScenarioServer {
     private static final String SETTINGS =
             "state, detail, responds, full-response, connected, instance, accepts-reads, writable, source,"
                     + " receiving, applying, stopped, received, applied, rebuilding, sync-replicas, sends-acks, elected-term, lag,"
-                    + " max-loss, relay-log, required-acks, commit-wait, started-ago, response-age, supported";
+                    + " max-loss, relay-log, required-acks, commit-wait, cancelled, started-ago, response-age, supported";
 
     private ServerState state = ServerState.RUNNING;
     private String detail = "";
@@ -42,6 +43,7 @@ final class ScenarioServer {
     private int syncReplicas;
     private int requiredAcks;
     private long waitingMillis = -1;
+    private String cancelledUpTo = "";
     private boolean sendsAcks;
     private long lagMillis;
     private boolean rebuilding;
@@ -98,6 +100,7 @@ final class ScenarioServer {
             case "required-acks" ->
                 requiredAcks = value.equals("unknown") ? -1 : line.number(value, "a count, or unknown");
             case "commit-wait" -> waitingMillis = line.millis(value, "a commit wait");
+            case "cancelled" -> cancelledUpTo = value;
             default -> throw line.error("unknown setting '" + setting + "' (known: " + SETTINGS + ")");
         }
     }
@@ -132,7 +135,8 @@ final class ScenarioServer {
                         applied.isEmpty() ? received : applied,
                         lagMillis,
                         receiving ? 0 : -1),
-                new AckStatus(syncReplicas, requiredAcks, waitingMillis),
+                new AckStatus(
+                        syncReplicas, requiredAcks, waitingMillis, "", cancelledUpTo, "", ReplicaConnections.UNKNOWN),
                 sendsAcks,
                 List.of(),
                 new ObservedData(
