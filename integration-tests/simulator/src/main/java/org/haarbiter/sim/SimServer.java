@@ -686,6 +686,11 @@ final class SimServer extends SimProcess {
     private void housekeeping() {
         schedule(100_000_000, this::housekeeping);
         for (BinlogDump connection : List.copyOf(dumps)) {
+            // A replica that exited before it was attached has not closed the connection. Its next one replaces it.
+            connection.toReplica.broken |= connection.replica.isUp()
+                    && connection.replica.dump != null
+                    && connection.replica.dump.source() == this
+                    && connection.replica.incarnation() != connection.replicaIncarnation;
             if (connection.toReplica.broken) {
                 dumps.remove(connection);
             } else {

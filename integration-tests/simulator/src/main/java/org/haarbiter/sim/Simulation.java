@@ -391,8 +391,10 @@ public final class Simulation {
             return;
         }
         world.eventQueue.log("the primary is " + committed.primary() + ", its replicas are "
-                + committed.replicas().stream().map(Member::name).toList() + ", and the minimum position is "
-                + committed.minPosition());
+                + committed.replicas().stream()
+                        .map(member -> member.name() + " " + member.ackRole())
+                        .toList() + ", and the minimum position is "
+                + committed.minPosition() + "; " + world.explainJoin(group));
         leader.arbiter()
                 .reportsOf(group.name)
                 .forEach((member, last) -> world.eventQueue.log(member + " has " + last.received() + ", " + last.data()
