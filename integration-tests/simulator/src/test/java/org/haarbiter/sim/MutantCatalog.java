@@ -756,6 +756,31 @@ final class MutantCatalog {
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
             scenarioMutant(
+                    "a promoted server reports the cancelled commits that it has given up",
+                    agent("Reconciler"),
+                    "return outdated &&",
+                    "return false &&"),
+            scenarioMutant(
+                    "a high-water mark ignores the prior position of a complete Redis member",
+                    master("observed/HighWaterMarks"),
+                    "report.protocol().parse(prior)",
+                    "received.comparablePosition()"),
+            scenarioMutant(
+                    "a Redis primary that restarts after two fences counts as restored",
+                    master("rules/selection/PositionComparison"),
+                    "|| position.transactions() <= own.transactions()",
+                    ""),
+            scenarioMutant(
+                    "a stand-in leaves the sync set while commits need it",
+                    master("rules/membership/SyncSetRule"),
+                    "if (isUnserved() ||",
+                    "if (working.isEmpty() ||"),
+            scenarioMutant(
+                    "a primary that was read-only in two reports has not written between them",
+                    master("observed/LossBound"),
+                    "lastReport.sinceNanos(MemberClock.FENCED), lastReport.sinceNanos(MemberClock.FENCED_EPOCH)",
+                    "lastReport.sinceNanos(MemberClock.FENCED), Long.MIN_VALUE"),
+            scenarioMutant(
                     "a restart of a primary without acks voids the proofs of earlier failovers",
                     master("state/SwitchEntries"),
                     "|| keepsEarlierProof(current, member)",
@@ -828,12 +853,12 @@ final class MutantCatalog {
             scenarioMutant(
                     "every Redis history that the primary does not know counts as an earlier one",
                     master("rules/selection/PositionComparison"),
-                    "&& group.predatesSelection(position)",
-                    ""),
+                    "return member.data().startVerified()",
+                    "return group.includesSelection(own) || member.data().startVerified() ? true : false"),
             scenarioMutant(
                     "a Redis primary that was restored to a time before its selection overwrites its replicas",
                     master("rules/selection/PositionComparison"),
-                    "hasDataOfSelection(group, member) &&",
+                    "&& group.includesSelection(own)",
                     ""),
             scenarioMutant(
                     "a Redis primary that restarts twice counts as restored",
