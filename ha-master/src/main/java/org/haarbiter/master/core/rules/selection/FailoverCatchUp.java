@@ -11,6 +11,7 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.RuleSettings;
+import org.haarbiter.master.core.rules.acks.UnmanagedAcksRule;
 import org.haarbiter.master.core.rules.verdict.Verdict;
 import org.haarbiter.master.core.rules.verdict.Verdict.Block;
 import org.haarbiter.master.core.rules.verdict.Verdict.Fire;
@@ -84,6 +85,9 @@ public final class FailoverCatchUp {
     /** The verdict during a catch-up; null if it cannot produce a candidate, so that the normal selection applies. */
     static @Nullable Verdict check(
             GroupSnapshot snapshot, Phase.Sealing sealing, Phase.CatchUp catchUp, List<ReceivedReport> sealed) {
+        if (isRefuted(snapshot, catchUp)) {
+            return null;
+        }
         Group group = snapshot.adopted();
         List<ReceivedReport> proved = PositionComparison.mostAdvanced(snapshot, sealed).stream()
                 .filter(replica -> hasPosition(snapshot, replica, catchUp))
@@ -127,6 +131,17 @@ public final class FailoverCatchUp {
                 : new Block(
                         timeout + ", and no other member may be promoted automatically; the catch-up continues",
                         RecoveryAdvice.overridePolicy(snapshot, proved));
+    }
+
+    /**
+     * True if the old primary has reported writes since the proof that no sealed replica need have: cancelled commits,
+     * or those that a client outside the group has acknowledged.
+     */
+    private static boolean isRefuted(GroupSnapshot snapshot, Phase.CatchUp catchUp) {
+        Group group = snapshot.adopted();
+        return catchUp.proof().basis() == Proof.Basis.SEALED_QUORUM
+                && (!group.protocol().parse(catchUp.position()).covers(group.parsedMinPosition())
+                        || UnmanagedAcksRule.proofGap(snapshot) != null);
     }
 
     /** The donor from which this member must replicate now; null if it must be sealed. */
