@@ -23,7 +23,7 @@ public final class ReplicationOffset implements Position {
      */
     private static final int MAX_LENGTH = 4_000;
 
-    /** The bytes {@code after + 1} to {@code to} of the stream of a history; never empty. */
+    /** The bytes {@code after + 1} to {@code to} of the stream of a history. The oldest part is never empty. */
     private record Part(String id, long after, long to) {}
 
     /** The parts of the position, newest first. */
@@ -56,7 +56,8 @@ public final class ReplicationOffset implements Position {
                 throw new IllegalArgumentException("replication offset: '" + fields[i] + "' in '" + text
                         + "' (must not end before it begins; a history starts where the previous one ended)");
             }
-            if (to > after) {
+            // A history without bytes of its own still shows that a replica on it has no more than this server.
+            if (to > after || !parts.isEmpty()) {
                 parts.add(0, new Part(id, after, to));
             }
             previousEnd = to;

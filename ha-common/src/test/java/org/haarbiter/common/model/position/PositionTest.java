@@ -91,6 +91,8 @@ class PositionTest {
 
     @ParameterizedTest
     @CsvSource({
+        "'b:100,a:100','b:100,a:80',true",
+        "'b:100,a:100','b:101,a:80',false",
         "a:100,a:90,true",
         "a:90,a:100,false",
         "a:100,b:90,false",
