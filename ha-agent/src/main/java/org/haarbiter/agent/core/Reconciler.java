@@ -60,6 +60,8 @@ final class Reconciler {
      */
     private boolean mayBePromoted;
 
+    private String cancelledAtPromotion = "";
+
     /** A source whose host name has moved, until the server has reconnected. */
     private @Nullable HostPort movedSource;
 
@@ -169,7 +171,7 @@ final class Reconciler {
     String cancelledUpTo(Observation server, long fullResponseNanos) {
         String cancelled = server.ackStatus().cancelledUpTo();
         boolean outdated =
-                !cancelled.isEmpty() && mayBePromoted && fullResponseNanos <= promotedNanos && !server.writable();
+                cancelled.equals(cancelledAtPromotion) && mayBePromoted && fullResponseNanos <= promotedNanos;
         return outdated
                         && !capabilities
                                 .protocol()
@@ -409,7 +411,10 @@ final class Reconciler {
             return eviction.start(server, goal, nowNanos);
         }
         state = state.beforeStep(step);
-        mayBePromoted |= step instanceof Step.Promote;
+        if (step instanceof Step.Promote) {
+            mayBePromoted = true;
+            cancelledAtPromotion = server.ackStatus().cancelledUpTo();
+        }
         rebuildAttempted |= step instanceof Step.Rebuild && goal.isAutomaticRebuild();
         ReplicationThreads stopped = externalStops.stopped(server, fullResponseNanos);
         ReplicationThreads kept = ReplicationThreads.NONE;
