@@ -93,7 +93,7 @@ final class MasterScenario {
     private static final String GROUP = "shop";
     static final long WALL_CLOCK_START_MILLIS = 1_000_000_000_000L;
     private static final String VERBS =
-            "config, leader, step-down, partition, peer-report, steady, heartbeat, send, deliver, converge, wait, stall,"
+            "config, leader, step-down, partition, heal, peer-report, steady, heartbeat, send, deliver, converge, wait, stall,"
                     + " commit, fail, replay, dns-verified, sources, promote, switchover, failover, rebuild, accept, remove, demote, pause,"
                     + " resume, policy, clear-cooldown, adopt, plan, release, delete, schedule, confirm, unschedule, fence,"
                     + " unfence, rebuilds, drills, drill, traffic-class, hook, site, downtime, downtime-end, why, show, outage, report, restart,"
@@ -157,6 +157,10 @@ final class MasterScenario {
                 unreachable
                         .computeIfAbsent(masterName(line), m -> new TreeSet<>())
                         .add(line.argument(1, "member"));
+            }
+            case "heal" -> {
+                line.requireAtMost(0);
+                unreachable.clear();
             }
             case "peer-report" -> reportLiveness(line);
             case "steady" -> adoptSteadyGroup(line);

@@ -336,7 +336,7 @@ final class MutantCatalog {
                     "a Redis primary that was restored from an older append-only file is trusted to have kept everything",
                     InvariantChecker.RESTORED_PROMOTED,
                     master("rules/selection/FullRestartRecovery"),
-                    "if (PositionComparison.wasRolledBack(group, oldPrimary, sealed)) {",
+                    "if (PositionComparison.wasRolledBack(snapshot, oldPrimary, sealed)) {",
                     "if (false) {"),
             mutant(
                     ExtraFaults.RESTORED_MEMBERS,
@@ -756,6 +756,26 @@ final class MutantCatalog {
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
             scenarioMutant(
+                    "a replica's lag ends at the exit of an earlier primary process",
+                    master("observed/LossBound"),
+                    "snapshot.positions().hasSeenWritable(current)",
+                    "true"),
+            scenarioMutant(
+                    "a mark from before a Redis primary's selection shows that its offset continues",
+                    master("rules/selection/PositionComparison"),
+                    "&& snapshot.positions().hasSeenWritable(group)",
+                    ""),
+            scenarioMutant(
+                    "a catch-up ignores the unmanaged acks that are reported meanwhile",
+                    master("rules/selection/FailoverCatchUp"),
+                    "|| UnmanagedAcksRule.proofGap(snapshot) != null",
+                    ""),
+            scenarioMutant(
+                    "a catch-up ignores the cancelled commits that are reported meanwhile",
+                    master("rules/selection/FailoverCatchUp"),
+                    ".covers(group.parsedMinPosition())",
+                    ".covers(group.protocol().parse(catchUp.position()))"),
+            scenarioMutant(
                     "a promoted server reports the cancelled commits that it has given up",
                     agent("Reconciler"),
                     "return outdated &&",
@@ -768,8 +788,8 @@ final class MutantCatalog {
             scenarioMutant(
                     "a Redis primary that restarts after two fences counts as restored",
                     master("rules/selection/PositionComparison"),
-                    "|| position.transactions() <= own.transactions()",
-                    ""),
+                    "position.transactions() <= own.transactions()",
+                    "false"),
             scenarioMutant(
                     "a stand-in leaves the sync set while commits need it",
                     master("rules/membership/SyncSetRule"),
@@ -853,12 +873,12 @@ final class MutantCatalog {
             scenarioMutant(
                     "every Redis history that the primary does not know counts as an earlier one",
                     master("rules/selection/PositionComparison"),
-                    "return member.data().startVerified()",
-                    "return group.includesSelection(own) || member.data().startVerified() ? true : false"),
+                    "group.predatesSelection(position) &&",
+                    ""),
             scenarioMutant(
                     "a Redis primary that was restored to a time before its selection overwrites its replicas",
                     master("rules/selection/PositionComparison"),
-                    "&& group.includesSelection(own)",
+                    "&& (verified || group.includesSelection(own))",
                     ""),
             scenarioMutant(
                     "a Redis primary that restarts twice counts as restored",

@@ -167,7 +167,7 @@ public final class HighWaterMarks {
     private static Mark markOf(ReceivedReport received, boolean acksUnlogged) {
         MemberReport report = received.report();
         // Even for a complete member: after another restart, its agent reports the same prior position again.
-        String prior = report.data().prior().position();
+        String prior = report.writableEpoch() == 0 ? report.data().prior().position() : "";
         Position position =
                 prior.isEmpty() ? received.received() : report.protocol().parse(prior);
         return new Mark(

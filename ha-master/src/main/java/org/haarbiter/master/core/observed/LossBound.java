@@ -75,7 +75,11 @@ public final class LossBound {
             endNanos = lastLeaseEndNanos();
         } else if (snapshot.primaryRestarted() && !lastReport.report().writable()) {
             // A restarted server starts read-only, so its later reports do not imply later writes.
-            endNanos = processEndNanos(lastReport.sinceNanos(MemberClock.FENCED));
+            endNanos = processEndNanos(
+                    snapshot.positions().hasSeenWritable(current)
+                            ? lastReport.sinceNanos(MemberClock.FENCED)
+                            : Math.min(
+                                    snapshot.positions().exitNanos(current), lastReport.sinceNanos(MemberClock.STATE)));
         } else {
             endNanos = lastReport.arrivedNanos();
         }

@@ -50,6 +50,9 @@ public final class PositionHistory {
     private @Nullable Sample idleSource;
     private @Nullable Exit exit;
 
+    /** The last primary process that was seen writable; null for none. */
+    private @Nullable String writableInstance;
+
     /**
      * Records the primary's {@linkplain ReceivedReport#logged position} at the time of a probe. The arrival time is not
      * usable: a heartbeat can be delayed for the duration of a network outage.
@@ -76,6 +79,7 @@ public final class PositionHistory {
         pausedNanos = 0;
         idleSource = null;
         exit = null;
+        writableInstance = null;
         samples.clear();
         characters = 0;
     }
@@ -94,6 +98,9 @@ public final class PositionHistory {
             return;
         }
         MemberReport report = primary.report();
+        if (report.writableEpoch() == group.epoch()) {
+            writableInstance = report.instance();
+        }
         // A cluster's instance name outlives its processes.
         exit = report.state() == ServerState.DEAD && report.node() == null
                 ? new Exit(report.instance(), primary.sinceNanos(MemberClock.STATE))
@@ -102,6 +109,11 @@ public final class PositionHistory {
         // The lag ends at the fence, so a later pause must not shorten it.
         boolean fenced = group.phase() instanceof Phase.Sealing && primary.isFenced(group.epoch());
         pausedNanos = fenced ? Math.min(pausedNanos, reportedNanos) : reportedNanos;
+    }
+
+    /** False if this master has missed all reports in which the group's primary process was writable. */
+    public boolean hasSeenWritable(Group group) {
+        return group.primaryInstance().equals(writableInstance);
     }
 
     /**

@@ -37,7 +37,7 @@ final class FullRestartRecovery {
         }
         boolean allSealed = sealed.size() == group.replicas().size();
         long lostMillis = oldPrimary.report().data().lostMillis();
-        if (PositionComparison.wasRolledBack(group, oldPrimary, sealed)) {
+        if (PositionComparison.wasRolledBack(snapshot, oldPrimary, sealed)) {
             return afterRollback(snapshot, sealing, oldPrimary, sealed);
         }
         if (lostMillis >= 0
@@ -255,7 +255,7 @@ final class FullRestartRecovery {
     private static boolean isOnlyCandidateWithNewestData(
             GroupSnapshot snapshot, ReceivedReport oldPrimary, List<ReceivedReport> sealed) {
         return oldPrimary.report().data().lostMillis() == 0
-                && !PositionComparison.wasRolledBack(snapshot.adopted(), oldPrimary, sealed)
+                && !PositionComparison.wasRolledBack(snapshot, oldPrimary, sealed)
                 && !RestoreCheck.awaitsComparison(snapshot, oldPrimary)
                 && PositionComparison.mostAdvanced(snapshot, sealed).stream()
                         .noneMatch(replica -> isElectable(snapshot, replica));

@@ -108,7 +108,7 @@ final class PositionComparison {
     static List<ReceivedReport> withLeastLoss(GroupSnapshot snapshot, List<ReceivedReport> eligible) {
         // A restored member's estimate of its loss is unreliable.
         List<ReceivedReport> upToDate = eligible.stream()
-                .filter(lastReport -> !wasRolledBack(snapshot.adopted(), lastReport, eligible))
+                .filter(lastReport -> !wasRolledBack(snapshot, lastReport, eligible))
                 .toList();
         List<ReceivedReport> intact = eligible.stream()
                 .filter(lastReport -> !lastReport.data().lostAppliedTransactions())
@@ -135,18 +135,18 @@ final class PositionComparison {
      * True if the restarted primary has less than its append-only file should have kept, so that its own estimate of
      * the loss is wrong.
      */
-    static boolean wasRolledBack(Group group, ReceivedReport oldPrimary, List<ReceivedReport> sealed) {
+    static boolean wasRolledBack(GroupSnapshot snapshot, ReceivedReport oldPrimary, List<ReceivedReport> sealed) {
         return (oldPrimary.data().lostAppliedTransactions()
                         && (oldPrimary.hasPriorPosition()
                                 || oldPrimary.report().data().lostMillis() >= 0))
-                || isBehindAnother(group, oldPrimary, sealed);
+                || isBehindAnother(snapshot, oldPrimary, sealed);
     }
 
     /**
      * True if another member is ahead of this restarted one. Members with unrelated histories count only if none is
      * related, because it is then unknown which side is outdated, unless the log shows that.
      */
-    private static boolean isBehindAnother(Group group, ReceivedReport member, List<ReceivedReport> all) {
+    private static boolean isBehindAnother(GroupSnapshot snapshot, ReceivedReport member, List<ReceivedReport> all) {
         if (!member.hasPriorPosition()) {
             return false;
         }
@@ -162,7 +162,7 @@ final class PositionComparison {
             return related.stream().anyMatch(member::isBehind);
         }
         return others.stream()
-                .filter(position -> !isEarlierHistory(group, position, member))
+                .filter(position -> !isEarlierHistory(snapshot, position, member))
                 .anyMatch(member::isBehind);
     }
 
@@ -170,14 +170,17 @@ final class PositionComparison {
      * True if the member is the primary, and a position of an unrelated history is known to precede its own. Redis
      * remembers only two histories, and the end of each fence begins another, but the offset continues.
      */
-    private static boolean isEarlierHistory(Group group, Position position, ReceivedReport member) {
+    private static boolean isEarlierHistory(GroupSnapshot snapshot, Position position, ReceivedReport member) {
+        Group group = snapshot.adopted();
         if (!member.report().member().equals(group.primary())) {
             return false;
         }
         Position own = member.comparablePosition();
-        return member.data().startVerified()
-                ? group.predatesSelection(position) || position.transactions() <= own.transactions()
-                : group.predatesSelection(position) && group.includesSelection(own);
+        boolean verified = member.data().startVerified();
+        // A restart resets the offset, so the mark that verifies the position must be from the selected process.
+        boolean continuesOffset = verified && snapshot.positions().hasSeenWritable(group);
+        return (group.predatesSelection(position) && (verified || group.includesSelection(own)))
+                || (continuesOffset && position.transactions() <= own.transactions());
     }
 
     static long lostMillis(ReceivedReport lastReport) {
