@@ -85,10 +85,10 @@ public final class FailoverCatchUp {
     /** The verdict during a catch-up; null if it cannot produce a candidate, so that the normal selection applies. */
     static @Nullable Verdict check(
             GroupSnapshot snapshot, Phase.Sealing sealing, Phase.CatchUp catchUp, List<ReceivedReport> sealed) {
-        if (isRefuted(snapshot, catchUp)) {
+        Group group = snapshot.adopted();
+        if (isRefuted(group, catchUp, UnmanagedAcksRule.proofGap(snapshot) != null)) {
             return null;
         }
-        Group group = snapshot.adopted();
         List<ReceivedReport> proved = PositionComparison.mostAdvanced(snapshot, sealed).stream()
                 .filter(replica -> hasPosition(snapshot, replica, catchUp))
                 .toList();
@@ -137,11 +137,9 @@ public final class FailoverCatchUp {
      * True if the old primary has reported writes since the proof that no sealed replica need have: cancelled commits,
      * or those that a client outside the group has acknowledged.
      */
-    private static boolean isRefuted(GroupSnapshot snapshot, Phase.CatchUp catchUp) {
-        Group group = snapshot.adopted();
+    private static boolean isRefuted(Group group, Phase.CatchUp catchUp, boolean unmanagedAcks) {
         return catchUp.proof().basis() == Proof.Basis.SEALED_QUORUM
-                && (!group.protocol().parse(catchUp.position()).covers(group.parsedMinPosition())
-                        || UnmanagedAcksRule.proofGap(snapshot) != null);
+                && (!group.protocol().parse(catchUp.position()).covers(group.parsedMinPosition()) || unmanagedAcks);
     }
 
     /** The donor from which this member must replicate now; null if it must be sealed. */
@@ -155,7 +153,9 @@ public final class FailoverCatchUp {
         Position position = group.protocol().parse(catchUp.position());
         if (donor == null
                 || !catchUp.replicas().contains(replica.report().member())
-                || replica.received().covers(position)) {
+                || replica.received().covers(position)
+                || isRefuted(
+                        group, catchUp, !group.primaryTerm().unmanagedAcks().isEmpty())) {
             return null;
         }
         boolean donorAvailable = donor.report().state() == ServerState.RUNNING
