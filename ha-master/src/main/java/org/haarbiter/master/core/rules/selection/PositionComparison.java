@@ -25,7 +25,9 @@ final class PositionComparison {
                         lastReport.data().isComplete() || coversAll(snapshot, lastReport.received(), sealed))
                 .toList();
         if (!newest.isEmpty()) {
-            return newest;
+            // A replica takes on a history when it connects, before it has caught up with those that have not.
+            List<ReceivedReport> highest = withHighestOffset(snapshot, complete);
+            return highest.isEmpty() || !complete.containsAll(newest) || highest.containsAll(newest) ? newest : highest;
         }
         List<ReceivedReport> newestComplete = covering(snapshot, complete, complete);
         return newestComplete.isEmpty() ? withHighestOffset(snapshot, complete) : newestComplete;
