@@ -756,9 +756,14 @@ final class MutantCatalog {
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
             scenarioMutant(
+                    "a Redis replica on a newer history is preferred to one with more data",
+                    master("rules/selection/PositionComparison"),
+                    "? newest : highest",
+                    "? newest : newest"),
+            scenarioMutant(
                     "a replica's lag ends at the exit of an earlier primary process",
                     master("observed/LossBound"),
-                    "snapshot.positions().hasSeenWritable(current)",
+                    "snapshot.positions().hasSeen(current)",
                     "true"),
             scenarioMutant(
                     "a mark from before a Redis primary's selection shows that its offset continues",
@@ -768,7 +773,7 @@ final class MutantCatalog {
             scenarioMutant(
                     "a catch-up ignores the unmanaged acks that are reported meanwhile",
                     master("rules/selection/FailoverCatchUp"),
-                    "|| UnmanagedAcksRule.proofGap(snapshot) != null",
+                    "|| unmanagedAcks",
                     ""),
             scenarioMutant(
                     "a catch-up ignores the cancelled commits that are reported meanwhile",

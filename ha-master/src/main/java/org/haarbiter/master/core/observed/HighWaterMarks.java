@@ -98,7 +98,7 @@ public final class HighWaterMarks {
                     && !(exited && !received.received().isEmpty())) {
                 return confirmed ? received : received.withData(received.data().unverified());
             }
-            tracked = new TrackedMember(markOf(received, false));
+            tracked = new TrackedMember(markOf(group, received, false));
             members.put(member, tracked);
         }
         if (report.state() == ServerState.RUNNING) {
@@ -108,7 +108,7 @@ public final class HighWaterMarks {
                 && report.instance().equals(tracked.mark.instance())
                 && tracked.belowSinceNanos == null
                 && received.received().covers(tracked.mark.received())) {
-            tracked.mark = markOf(received, tracked.acksUnlogged);
+            tracked.mark = markOf(group, received, tracked.acksUnlogged);
             tracked.verified |= confirmed;
             tracked.exited = true;
         }
@@ -159,15 +159,19 @@ public final class HighWaterMarks {
         // A restarted Redis server's position replaces the mark only once the server is part of the group's history
         // again.
         if (!report.protocol().resyncsAutomatically() || received.data().isComplete()) {
-            tracked.mark = markOf(received, tracked.acksUnlogged);
+            tracked.mark = markOf(group, received, tracked.acksUnlogged);
             tracked.exited = false;
         }
     }
 
-    private static Mark markOf(ReceivedReport received, boolean acksUnlogged) {
+    private static Mark markOf(Group group, ReceivedReport received, boolean acksUnlogged) {
         MemberReport report = received.report();
-        // Even for a complete member: after another restart, its agent reports the same prior position again.
-        String prior = report.writableEpoch() == 0 ? report.data().prior().position() : "";
+        // Even for a complete replica: after another restart, its agent reports the same prior position again. A
+        // promoted process has begun a history of its own.
+        boolean promoted = report.member().equals(group.primary()) && !received.wasRestarted(group);
+        String prior = promoted && received.data().isComplete()
+                ? ""
+                : report.data().prior().position();
         Position position =
                 prior.isEmpty() ? received.received() : report.protocol().parse(prior);
         return new Mark(

@@ -75,11 +75,8 @@ public final class LossBound {
             endNanos = lastLeaseEndNanos();
         } else if (snapshot.primaryRestarted() && !lastReport.report().writable()) {
             // A restarted server starts read-only, so its later reports do not imply later writes.
-            endNanos = processEndNanos(
-                    snapshot.positions().hasSeenWritable(current)
-                            ? lastReport.sinceNanos(MemberClock.FENCED)
-                            : Math.min(
-                                    snapshot.positions().exitNanos(current), lastReport.sinceNanos(MemberClock.STATE)));
+            endNanos = processEndNanos(lastReport.sinceNanos(
+                    snapshot.positions().hasSeen(current) ? MemberClock.FENCED : MemberClock.STATE));
         } else {
             endNanos = lastReport.arrivedNanos();
         }

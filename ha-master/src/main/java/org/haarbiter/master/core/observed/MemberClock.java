@@ -143,8 +143,9 @@ public enum MemberClock {
     }
 
     private static boolean hasExited(ReceivedReport previous, ReceivedReport next) {
-        return previous.report().state() != ServerState.DEAD
-                && (next.report().state() == ServerState.DEAD || !sameProcess(previous, next));
+        boolean wasAlive = previous.report().state() != ServerState.DEAD;
+        boolean dead = next.report().state() == ServerState.DEAD;
+        return sameProcess(previous, next) ? wasAlive && dead : wasAlive || dead;
     }
 
     private static boolean sameCompleteness(ReceivedReport previous, ReceivedReport next) {

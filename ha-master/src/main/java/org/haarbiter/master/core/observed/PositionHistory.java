@@ -50,6 +50,9 @@ public final class PositionHistory {
     private @Nullable Sample idleSource;
     private @Nullable Exit exit;
 
+    /** The last primary process that was seen in any state; null for none. */
+    private @Nullable String seenInstance;
+
     /** The last primary process that was seen writable; null for none. */
     private @Nullable String writableInstance;
 
@@ -79,6 +82,7 @@ public final class PositionHistory {
         pausedNanos = 0;
         idleSource = null;
         exit = null;
+        seenInstance = null;
         writableInstance = null;
         samples.clear();
         characters = 0;
@@ -98,6 +102,7 @@ public final class PositionHistory {
             return;
         }
         MemberReport report = primary.report();
+        seenInstance = report.instance();
         if (report.writableEpoch() == group.epoch()) {
             writableInstance = report.instance();
         }
@@ -109,6 +114,11 @@ public final class PositionHistory {
         // The lag ends at the fence, so a later pause must not shorten it.
         boolean fenced = group.phase() instanceof Phase.Sealing && primary.isFenced(group.epoch());
         pausedNanos = fenced ? Math.min(pausedNanos, reportedNanos) : reportedNanos;
+    }
+
+    /** False if this master has missed all reports of the group's primary process since its selection. */
+    boolean hasSeen(Group group) {
+        return group.primaryInstance().equals(seenInstance);
     }
 
     /** False if this master has missed all reports in which the group's primary process was writable. */
