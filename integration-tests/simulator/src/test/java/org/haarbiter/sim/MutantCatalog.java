@@ -756,6 +756,11 @@ final class MutantCatalog {
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
             scenarioMutant(
+                    "masters without a log reject an original for ever if its clone reports first",
+                    master("observed/HeartbeatFilter"),
+                    "group != null && !sameAddress",
+                    "!sameAddress"),
+            scenarioMutant(
                     "a Redis replica on a newer history is preferred to one with more data",
                     master("rules/selection/PositionComparison"),
                     "? newest : highest",

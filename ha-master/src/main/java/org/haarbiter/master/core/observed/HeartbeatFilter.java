@@ -126,7 +126,9 @@ public final class HeartbeatFilter {
         long overlapNanos = agent.arrivedNanos - contender.firstNanos();
         long quietNanos = arrivedNanos - Math.max(agent.arrivedNanos, listeningSinceNanos);
         boolean duplicate = overlapNanos >= heartbeatTimeoutNanos / 2;
-        boolean clone = contender.provenClone() || (!sameAddress && overlapNanos >= heartbeatTimeoutNanos);
+        // Without a log, the agent that has reported first may be the clone.
+        boolean clone =
+                contender.provenClone() || (group != null && !sameAddress && overlapNanos >= heartbeatTimeoutNanos);
         if (!clone && quietNanos >= (sameAddress && !duplicate ? heartbeatTimeoutNanos / 2 : heartbeatTimeoutNanos)) {
             return Admission.ACCEPT;
         }
