@@ -2,6 +2,7 @@ package org.haarbiter.agent.core;
 
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.report.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /** Tracks the required acks of the writable server, as last set or observed. Not thread-safe. */
@@ -11,6 +12,9 @@ final class AckTracker {
     private final HeartbeatTracker heartbeats;
     private int appliedAcks;
     private long appliedNanos;
+
+    /** The fewest acks that a step has requested, with or without success, until a response shows that few. */
+    private int requestedAcks = Integer.MAX_VALUE;
 
     /**
      * Sequence of the first heartbeat that reports fewer required acks than the goal specifies; 0 if there is no
@@ -28,6 +32,14 @@ final class AckTracker {
         this.heartbeats = heartbeats;
     }
 
+    void onStepStarted(Step step) {
+        if (step instanceof Step.SetRequiredAcks set) {
+            requestedAcks = Math.min(requestedAcks, set.requiredAcks());
+        } else if (step instanceof Step.Promote promote) {
+            requestedAcks = Math.min(requestedAcks, promote.request().requiredAcks());
+        }
+    }
+
     void recordRequiredAcks(int requiredAcks, long nowNanos) {
         appliedAcks = requiredAcks;
         appliedNanos = nowNanos;
@@ -36,13 +48,17 @@ final class AckTracker {
     }
 
     /**
-     * Returns the required acks in effect from now until the next response.
+     * Returns the required acks in effect from now until the next response. For a server that has exited, returns the
+     * fewest that it may have had since its last response.
      *
      * @param reflectsPromotion true if the probe reflects that writes were enabled
      * @param runningStep the step in progress
      */
     int requiredAcks(Observation server, boolean reflectsPromotion, @Nullable Step runningStep) {
         int required = reflectsPromotion ? server.requiredAcks() : appliedAcks;
+        if (server.state() == ServerState.DEAD) {
+            return Math.min(requestedAcks, required);
+        }
         return runningStep instanceof Step.SetRequiredAcks step ? Math.min(step.requiredAcks(), required) : required;
     }
 
@@ -95,5 +111,6 @@ final class AckTracker {
                     startNanos);
         }
         appliedAcks = required;
+        requestedAcks = required <= requestedAcks ? Integer.MAX_VALUE : requestedAcks;
     }
 }

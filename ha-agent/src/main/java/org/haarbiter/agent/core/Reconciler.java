@@ -415,6 +415,7 @@ final class Reconciler {
             mayBePromoted = true;
             cancelledAtPromotion = server.ackStatus().cancelledUpTo();
         }
+        acks.onStepStarted(step);
         rebuildAttempted |= step instanceof Step.Rebuild && goal.isAutomaticRebuild();
         ReplicationThreads stopped = externalStops.stopped(server, fullResponseNanos);
         ReplicationThreads kept = ReplicationThreads.NONE;

@@ -756,6 +756,16 @@ final class MutantCatalog {
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
             scenarioMutant(
+                    "an exited server is reported with the acks that a step may have lowered",
+                    agent("AckTracker"),
+                    "Math.min(requestedAcks, required)",
+                    "required"),
+            scenarioMutant(
+                    "a primary that exits before it drops its acks must return with its waiting commits",
+                    master("observed/HighWaterMarks"),
+                    "markOf(group, received, true)",
+                    "markOf(group, received, tracked.acksUnlogged)"),
+            scenarioMutant(
                     "masters without a log reject an original for ever if its clone reports first",
                     master("observed/HeartbeatFilter"),
                     "group != null && !sameAddress",
@@ -848,7 +858,7 @@ final class MutantCatalog {
             scenarioMutant(
                     "commits that succeeded when a primary stopped requiring acks count as rolled back",
                     master("observed/HighWaterMarks"),
-                    "acksUnlogged && report",
+                    "keepsAcks && report",
                     "report"),
             scenarioMutant(
                     "a restored primary is trusted to have kept its cancelled commits",

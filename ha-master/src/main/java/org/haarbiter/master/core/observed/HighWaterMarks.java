@@ -23,8 +23,9 @@ public final class HighWaterMarks {
      * @param received includes every write that the member was known to have acknowledged. A crash can lose the
      *     unapplied part
      * @param applied the part that survives a crash of a durable server
-     * @param unackedUpTo the reported {@link org.haarbiter.common.model.report.AckStatus#unackedUpTo} if the member had
-     *     begun to require acks, and the log had not recorded that yet; otherwise empty
+     * @param unackedUpTo the reported {@link org.haarbiter.common.model.report.AckStatus#unackedUpTo} if the member
+     *     required acks and cannot have stopped that unreported: it has exited, or the log had yet to record those
+     *     acks. Otherwise empty
      * @param writableEpoch the epoch at which the member was the writable primary; 0 if it was not
      * @param arrivedNanos when the report arrived, on the master's monotonic clock
      */
@@ -108,7 +109,7 @@ public final class HighWaterMarks {
                 && report.instance().equals(tracked.mark.instance())
                 && tracked.belowSinceNanos == null
                 && received.received().covers(tracked.mark.received())) {
-            tracked.mark = markOf(group, received, tracked.acksUnlogged);
+            tracked.mark = markOf(group, received, true);
             tracked.verified |= confirmed;
             tracked.exited = true;
         }
@@ -164,7 +165,7 @@ public final class HighWaterMarks {
         }
     }
 
-    private static Mark markOf(Group group, ReceivedReport received, boolean acksUnlogged) {
+    private static Mark markOf(Group group, ReceivedReport received, boolean keepsAcks) {
         MemberReport report = received.report();
         // Even for a complete replica: after another restart, its agent reports the same prior position again. A
         // promoted process has begun a history of its own.
@@ -178,7 +179,7 @@ public final class HighWaterMarks {
                 report.instance(),
                 position,
                 prior.isEmpty() ? received.applied() : position,
-                acksUnlogged && report.requiredAcks() > 0 ? report.ackStatus().unackedUpTo() : "",
+                keepsAcks && report.requiredAcks() > 0 ? report.ackStatus().unackedUpTo() : "",
                 report.writableEpoch(),
                 received.arrivedNanos());
     }
