@@ -18,6 +18,7 @@ import org.haarbiter.common.protocol.MessageDecoder;
 import org.haarbiter.common.protocol.MessageEncoder;
 import org.haarbiter.common.protocol.WireException;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
+import org.haarbiter.master.core.rules.Rule;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.policy.Policy;
@@ -42,6 +43,9 @@ final class LyingAgentSimulation {
     private final TreeMap<String, Group> before = new TreeMap<>();
     private final List<UnaryOperator<MemberReport>> lies = new ArrayList<>();
     private boolean hasAccomplices;
+
+    /** True once the primary has lost its lease during an election. */
+    private boolean fencedWithoutLeader;
 
     /** False if the agent pretends to get no response, like one whose masters are lost. */
     private boolean echoes;
@@ -201,6 +205,7 @@ final class LyingAgentSimulation {
 
     /** Throws if the invariant is violated, and otherwise returns false. */
     private boolean check() {
+        fencedWithoutLeader |= world.leader() == null && !primary.server.writable;
         for (SimGroup each : world.groups) {
             Group first = Objects.requireNonNull(before.get(each.name));
             Group current = Objects.requireNonNull(world.committed(each));
@@ -211,7 +216,9 @@ final class LyingAgentSimulation {
                 Member member = first.member(agent.member);
                 TargetRole role = member.name().equals(first.primary()) ? TargetRole.PRIMARY : TargetRole.REPLICA;
                 if (agent != liar
-                        && (!member.equals(current.member(agent.member)) || goal == null || goal.role() != role)) {
+                        && (!member.equals(current.member(agent.member))
+                                || goal == null
+                                || (goal.role() != role && !awaitsOperator(each)))) {
                     require(false, agent.member + " is " + current.member(agent.member) + " with the goal " + goal);
                 }
             }
@@ -225,6 +232,16 @@ final class LyingAgentSimulation {
                                         leader.arbiter().reportsOf(group.name).containsKey(name)),
                 "the rules see the report of a name that no admin has accepted");
         return false;
+    }
+
+    /**
+     * Only a writable primary shows a restarted master that it was not restored. Without one, the threat model allows
+     * a forged stamp to keep that master waiting.
+     */
+    private boolean awaitsOperator(SimGroup each) {
+        return world.excuses(
+                Exemption.RESTORED_MASTERS,
+                each == group && fencedWithoutLeader && world.isBlockedBy(group, Rule.LOG_OUTDATED));
     }
 
     private void require(boolean condition, String otherwise) {
