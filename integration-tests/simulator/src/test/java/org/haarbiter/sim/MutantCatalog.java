@@ -756,6 +756,11 @@ final class MutantCatalog {
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
             scenarioMutant(
+                    "a leaving replica hides a listed outside client for a second",
+                    master("rules/acks/UnmanagedAcksRule"),
+                    "!onlyMembers &&",
+                    "false &&"),
+            scenarioMutant(
                     "an exited server is reported with the acks that a step may have lowered",
                     agent("AckTracker"),
                     "Math.min(requestedAcks, required)",

@@ -173,14 +173,21 @@ public final class UnmanagedAcksRule {
 
     /**
      * True if a leaving replica has reconnected without acks, so that it accounts for none of the primary's semi-sync
-     * clients. Its old connection gets a moment to close, unless the log already records such a client: the record must
-     * not end meanwhile.
+     * clients. Its old connection gets a moment to close, unless a server outside the group is connected, which may
+     * have taken its place. A record of such a client in the log must not end meanwhile.
      */
     private static boolean hasStoppedAcks(GroupSnapshot snapshot, ReceivedReport replica, ReceivedReport primary) {
-        return replica.report().agentStatus().acksDisabled()
-                && replica.report().receiving()
-                && (!snapshot.adopted().primaryTerm().unmanagedAcks().isEmpty()
-                        || primary.probedNanos() >= replica.sinceNanos(MemberClock.ACK_ROLE) + SETTLE_NANOS);
+        if (!replica.report().agentStatus().acksDisabled() || !replica.report().receiving()) {
+            return false;
+        }
+        boolean onlyMembers = primary.report().ackStatus().replicas().connections().stream()
+                .allMatch(connection -> snapshot.reports().values().stream()
+                        .anyMatch(member -> member.report().serverId().equals(connection.serverId())));
+        long stoppedNanos = replica.sinceNanos(MemberClock.ACK_ROLE);
+        return !snapshot.adopted().primaryTerm().unmanagedAcks().isEmpty()
+                || primary.probedNanos() >= stoppedNanos + SETTLE_NANOS
+                || (!onlyMembers
+                        && primary.probedNanos() > Math.max(stoppedNanos, replica.sinceNanos(MemberClock.SOURCE)));
     }
 
     /**
