@@ -44,7 +44,7 @@ final class LyingAgentSimulation {
     private final List<UnaryOperator<MemberReport>> lies = new ArrayList<>();
     private boolean hasAccomplices;
 
-    /** True once the primary has lost its lease during an election. */
+    /** True while the primary has not been writable since an election. */
     private boolean fencedWithoutLeader;
 
     /** False if the agent pretends to get no response, like one whose masters are lost. */
@@ -205,7 +205,7 @@ final class LyingAgentSimulation {
 
     /** Throws if the invariant is violated, and otherwise returns false. */
     private boolean check() {
-        fencedWithoutLeader |= world.leader() == null && !primary.server.writable;
+        fencedWithoutLeader = !primary.server.writable && (fencedWithoutLeader || world.leader() == null);
         for (SimGroup each : world.groups) {
             Group first = Objects.requireNonNull(before.get(each.name));
             Group current = Objects.requireNonNull(world.committed(each));
@@ -218,7 +218,8 @@ final class LyingAgentSimulation {
                 if (agent != liar
                         && (!member.equals(current.member(agent.member))
                                 || goal == null
-                                || (goal.role() != role && !awaitsOperator(each)))) {
+                                || (goal.role() != role
+                                        && !(goal.role() == TargetRole.FENCED && awaitsOperator(each))))) {
                     require(false, agent.member + " is " + current.member(agent.member) + " with the goal " + goal);
                 }
             }
