@@ -263,9 +263,10 @@ final class InvariantChecker {
         return history(group.name).lastAckNanos >= nanos;
     }
 
-    /** The primary of the highest epoch that any agent has accepted. */
+    /** The primary of the highest epoch that any agent has accepted, or else the one before the adoption. */
     String latestPrimary(SimGroup group) {
-        return history(group.name).primaries.lastEntry().getValue();
+        var latest = history(group.name).primaries.lastEntry();
+        return latest == null ? group.servers.get(0).name : latest.getValue();
     }
 
     void onApplied(SimMaster master, int index, LogEntry entry, ClusterState before, ClusterState after) {
