@@ -6,6 +6,7 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.RuleSettings;
+import org.haarbiter.master.core.rules.acks.UnmanagedAcksRule;
 import org.haarbiter.master.core.rules.switchover.EvacuationRules;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
@@ -169,6 +170,7 @@ final class EvaluationBackoff {
                 && primary.data().isValid()
                 && !snapshot.primaryRestarted()
                 && group.primaryTerm().unmanagedAcks().isEmpty()
+                && (!group.commitsWait() || UnmanagedAcksRule.unidentifiedClients(snapshot) <= 0)
                 && primary.sinceNanos(MemberClock.ACKS_SHORTFALL) == Long.MAX_VALUE
                 && primary.report().requiredAcks() == group.requiredAcks()
                 && !group.maintenance()

@@ -756,6 +756,11 @@ final class MutantCatalog {
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
             scenarioMutant(
+                    "a failover forgets the primary's unidentified clients",
+                    master("rules/acks/UnmanagedAcksRule"),
+                    "group.phase() instanceof Phase.Sealing",
+                    "false"),
+            scenarioMutant(
                     "a leaving replica hides a listed outside client for a second",
                     master("rules/acks/UnmanagedAcksRule"),
                     "!onlyMembers &&",

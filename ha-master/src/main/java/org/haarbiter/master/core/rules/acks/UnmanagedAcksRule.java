@@ -77,9 +77,14 @@ public final class UnmanagedAcksRule {
     private static boolean replicasCaughtUp(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.healthyPrimary();
-        if (primary == null
-                || !(group.phase() instanceof Phase.Steady)
-                || !primary.report().ackStatus().replicas().known()) {
+        if (primary == null || !(group.phase() instanceof Phase.Steady)) {
+            return false;
+        }
+        long acknowledging = snapshot.runningSyncReplicas().stream()
+                .map(ReceivedReport::report)
+                .filter(replica -> replica.receiving() && !replica.agentStatus().acksDisabled())
+                .count();
+        if (!primary.report().ackStatus().replicas().known() && primary.report().syncReplicas() > acknowledging) {
             return false;
         }
         CommitBarrier barrier = snapshot.barrierSince(primary.sinceNanos(MemberClock.SYNC_REPLICAS) + SETTLE_NANOS);
@@ -109,23 +114,18 @@ public final class UnmanagedAcksRule {
     /** The problem that prevents a lossless failover, without a subject; null if there is none. */
     public static @Nullable Problem problem(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
-        ReceivedReport primary = snapshot.reportOf(group.primary());
         String proofGap = group.isLosslessByAcks() ? proofGap(snapshot) : null;
         if (proofGap == null) {
             return null;
         }
-        boolean identified = unmanagedClients(snapshot) != null;
-        boolean logged = !group.primaryTerm().unmanagedAcks().isEmpty();
-        if (!identified
-                && !logged
-                && primary != null
-                && primary.arrivedNanos() - primary.sinceNanos(MemberClock.SYNC_REPLICAS) < UNIDENTIFIED_GRACE_NANOS) {
+        boolean connected = unmanagedClients(snapshot) != null;
+        if (!connected && group.primaryTerm().unmanagedAcks().isEmpty()) {
             return null;
         }
         return Problem.critical(
                 ProblemCode.UNMANAGED_SYNC_REPLICAS,
                 Problem.withPeriod("No failover is lossless: " + proofGap),
-                identified || !logged
+                connected
                         ? "Turn semi-sync off on each such replica or binlog consumer and reconnect it, or start ha-agent for it."
                         : "That connection has ended. Wait until the group's replicas have caught up with the primary.");
     }
@@ -142,6 +142,14 @@ public final class UnmanagedAcksRule {
             return null;
         }
         ReplicaConnections replicas = primary.report().ackStatus().replicas();
+        int unidentified = unidentifiedClients(snapshot);
+        if (unidentified > 0) {
+            // A failover cannot wait: the count falls when the replicas are sealed or the primary restarts.
+            boolean confirmed = group.phase() instanceof Phase.Sealing
+                    || primary.arrivedNanos() - primary.sinceNanos(MemberClock.SYNC_REPLICAS)
+                            >= UNIDENTIFIED_GRACE_NANOS;
+            return confirmed ? unidentified + " unidentified semi-sync client(s)" : null;
+        }
         List<Connection> others = new ArrayList<>();
         for (Connection connection : replicas.connections()) {
             if (!isSyncReplica(snapshot, connection.serverId(), primary)) {
@@ -193,7 +201,7 @@ public final class UnmanagedAcksRule {
     /**
      * If the primary's agent could not identify the semi-sync clients: by how many they outnumber the group's replicas.
      */
-    private static int unidentifiedClients(GroupSnapshot snapshot) {
+    public static int unidentifiedClients(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
         return primary == null || primary.report().ackStatus().replicas().known()
