@@ -19,7 +19,8 @@ import picocli.CommandLine.Parameters;
         name = "report",
         description =
                 "Reports write availability, outages and capacity. Lists the availability and error budget of each group"
-                        + " and site, every outage and drill, the open problems, an experimental capacity forecast, and the duration of each switch"
+                        + " and site, every outage and drill, the open problems, an experimental capacity forecast,"
+                        + " and the duration of each switch"
                         + " phase. With -o html, writes a self-contained page with charts.")
 public final class ReportCommand extends ArbiterCommand {
 
