@@ -758,8 +758,8 @@ final class MutantCatalog {
             scenarioMutant(
                     "a failover forgets the primary's unidentified clients",
                     master("rules/acks/UnmanagedAcksRule"),
-                    "group.phase() instanceof Phase.Sealing",
-                    "false"),
+                    "confirmed = failing",
+                    "confirmed = false"),
             scenarioMutant(
                     "a leaving replica hides a listed outside client for a second",
                     master("rules/acks/UnmanagedAcksRule"),

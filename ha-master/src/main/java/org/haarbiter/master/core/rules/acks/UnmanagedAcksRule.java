@@ -37,6 +37,7 @@ public final class UnmanagedAcksRule {
     private static final long UNIDENTIFIED_GRACE_NANOS = Nanos.ofMillis(10_000);
 
     private static final int MAX_LISTED = 8;
+    private static final String UNIDENTIFIED = " unidentified semi-sync client(s)";
 
     private UnmanagedAcksRule() {}
 
@@ -44,16 +45,16 @@ public final class UnmanagedAcksRule {
     public static Verdict check(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         String connectedClients = group.commitsWait() ? unmanagedClients(snapshot) : null;
-        if (group.primaryTerm().unmanagedAcks().isEmpty()) {
-            return connectedClients == null
-                    ? new Skip("no semi-sync client outside the group is known")
-                    : changeUnmanagedAcks(
-                            snapshot,
-                            connectedClients,
-                            "commits may be acknowledged outside the group, by " + connectedClients);
-        }
+        String logged = group.primaryTerm().unmanagedAcks();
         if (connectedClients != null) {
-            return new Skip("commits may be acknowledged outside the group, by " + connectedClients);
+            String evidence = "commits may be acknowledged outside the group, by " + connectedClients;
+            boolean identifiedNow = logged.endsWith(UNIDENTIFIED) && !connectedClients.endsWith(UNIDENTIFIED);
+            return logged.isEmpty() || identifiedNow
+                    ? changeUnmanagedAcks(snapshot, connectedClients, evidence)
+                    : new Skip(evidence);
+        }
+        if (logged.isEmpty()) {
+            return new Skip("no semi-sync client outside the group is known");
         }
         if (!group.commitsWait()) {
             return changeUnmanagedAcks(snapshot, "", "commits no longer wait for acknowledgements");
@@ -77,14 +78,7 @@ public final class UnmanagedAcksRule {
     private static boolean replicasCaughtUp(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.healthyPrimary();
-        if (primary == null || !(group.phase() instanceof Phase.Steady)) {
-            return false;
-        }
-        long acknowledging = snapshot.runningSyncReplicas().stream()
-                .map(ReceivedReport::report)
-                .filter(replica -> replica.receiving() && !replica.agentStatus().acksDisabled())
-                .count();
-        if (!primary.report().ackStatus().replicas().known() && primary.report().syncReplicas() > acknowledging) {
+        if (primary == null || !(group.phase() instanceof Phase.Steady) || !accountsForClients(snapshot, primary)) {
             return false;
         }
         CommitBarrier barrier = snapshot.barrierSince(primary.sinceNanos(MemberClock.SYNC_REPLICAS) + SETTLE_NANOS);
@@ -92,6 +86,17 @@ public final class UnmanagedAcksRule {
                 .filter(replica -> replica.report().receiving() && barrier.isReachedBy(replica))
                 .count();
         return caughtUp >= group.requiredAcks();
+    }
+
+    /** True if the primary lists its clients. Their number is enough only to end a record that it has caused. */
+    private static boolean accountsForClients(GroupSnapshot snapshot, ReceivedReport primary) {
+        long acknowledging = snapshot.runningSyncReplicas().stream()
+                .map(ReceivedReport::report)
+                .filter(replica -> replica.receiving() && !replica.agentStatus().acksDisabled())
+                .count();
+        return primary.report().ackStatus().replicas().known()
+                || (snapshot.adopted().primaryTerm().unmanagedAcks().endsWith(UNIDENTIFIED)
+                        && primary.report().syncReplicas() == acknowledging);
     }
 
     /** Why the lossless proof cannot rely on the primary's acknowledgements; null if it can. */
@@ -145,10 +150,11 @@ public final class UnmanagedAcksRule {
         int unidentified = unidentifiedClients(snapshot);
         if (unidentified > 0) {
             // A failover cannot wait: the count falls when the replicas are sealed or the primary restarts.
-            boolean confirmed = group.phase() instanceof Phase.Sealing
+            boolean failing = group.phase() instanceof Phase.Sealing || snapshot.primaryExited();
+            boolean confirmed = failing
                     || primary.arrivedNanos() - primary.sinceNanos(MemberClock.SYNC_REPLICAS)
                             >= UNIDENTIFIED_GRACE_NANOS;
-            return confirmed ? unidentified + " unidentified semi-sync client(s)" : null;
+            return confirmed ? unidentified + UNIDENTIFIED : null;
         }
         List<Connection> others = new ArrayList<>();
         for (Connection connection : replicas.connections()) {
