@@ -26,20 +26,6 @@ find_program() {
   fi
 }
 
-# compile_early FACTOR PREFIX...: sets early, the JVM flags that scale the JIT thresholds of the classes that a failover
-# runs: those with these prefixes, and those of the links. A failover calls most methods only a few times, and so does
-# the warm-up. With the usual hundreds of calls it would be interpreted. The other classes keep their thresholds,
-# because compiling costs CPU time and memory.
-compile_early() {
-  local factor=$1 prefix
-  shift
-  early=(-XX:CompileCommand=quiet)
-  for prefix in "$@" org.haarbiter.common.{model,protocol,transport}. com.google.protobuf. io.netty.{buffer,channel}. \
-    java.lang.invoke.LambdaForm; do
-    early+=("-XX:CompileCommand=CompileThresholdScaling,$prefix*::*,$factor")
-  done
-}
-
 # launch MODULE MAIN-CLASS JVM-FLAGS... -- ARGUMENTS...
 # HA_ARBITER_JAVA_OPTIONS adds flags; if a flag is repeated, Java uses the last.
 # If $niceness is set and this user is allowed to, runs at that priority, so that database load cannot delay failover.

@@ -51,10 +51,7 @@ import org.slf4j.LoggerFactory;
 final class AgentWarmup {
     private static final Logger LOG = LoggerFactory.getLogger(AgentWarmup.class);
 
-    /**
-     * The launcher has the JVM compile a method after 4 calls, but the JVM accepts only some dozens of them in each
-     * round.
-     */
+    /** The first round links the code. The others have the JVM compile its most frequent methods. */
     private static final int ROUNDS = 48;
 
     /**
