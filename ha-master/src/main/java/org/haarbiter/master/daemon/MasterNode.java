@@ -108,7 +108,7 @@ public final class MasterNode implements AutoCloseable {
      */
     private static final int MIN_SECRET_LENGTH = 32;
 
-    /** Enough for the JVM to compile their code at the thresholds that the launcher sets. */
+    /** The number with which the gain of the warm-up was measured. */
     private static final int WARMUP_SWITCHES = 72;
 
     private static final Duration WARMUP_PAUSE = Duration.ofMillis(30);

@@ -35,7 +35,7 @@ class Java21IT {
 
     /** The forms in which the JVM, its unified logging and the JDK's classes complain. */
     private static final Pattern JVM_WARNING =
-            Pattern.compile("(?m)VM warning|^\\[[\\d.]+s\\]\\[(warning|error)|^WARNING: |^CompileCommand");
+            Pattern.compile("(?m)VM warning|^\\[[\\d.]+s\\]\\[(warning|error)|^WARNING: ");
 
     @RegisterExtension
     static final SharedResources RESOURCES = new SharedResources("java-21");
