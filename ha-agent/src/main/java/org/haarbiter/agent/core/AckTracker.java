@@ -40,6 +40,11 @@ final class AckTracker {
         }
     }
 
+    /** Forgets the requests to an earlier process. */
+    void reset() {
+        requestedAcks = Integer.MAX_VALUE;
+    }
+
     void recordRequiredAcks(int requiredAcks, long nowNanos) {
         appliedAcks = requiredAcks;
         appliedNanos = nowNanos;

@@ -331,6 +331,7 @@ final class Reconciler {
      */
     void reset() {
         state = state.reset();
+        acks.reset();
         mayBePromoted = false;
         lastFollow = null;
         externalStops.reset();
