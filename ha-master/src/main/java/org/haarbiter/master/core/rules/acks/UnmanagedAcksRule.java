@@ -150,7 +150,9 @@ public final class UnmanagedAcksRule {
         int unidentified = unidentifiedClients(snapshot);
         if (unidentified > 0) {
             // A failover cannot wait: the count falls when the replicas are sealed or the primary restarts.
-            boolean failing = group.phase() instanceof Phase.Sealing || snapshot.primaryExited();
+            boolean failing = group.phase() instanceof Phase.Sealing
+                    || snapshot.primaryExited()
+                    || snapshot.isUnreachable(group.primary());
             boolean confirmed = failing
                     || primary.arrivedNanos() - primary.sinceNanos(MemberClock.SYNC_REPLICAS)
                             >= UNIDENTIFIED_GRACE_NANOS;
