@@ -798,7 +798,7 @@ final class MutantCatalog {
             scenarioMutant(
                     "a catch-up ignores the unmanaged acks that are reported meanwhile",
                     master("rules/selection/FailoverCatchUp"),
-                    "|| unmanagedAcks",
+                    "|| outsideAcks",
                     ""),
             scenarioMutant(
                     "a catch-up ignores the cancelled commits that are reported meanwhile",
@@ -1061,5 +1061,10 @@ final class MutantCatalog {
                     "an agent shuts down without a fence during a promotion",
                     agent("FencingPolicy"),
                     "if (runningStep instanceof Step.Promote || (state.mayWrite(server) && (leaseExpiring || justPromoted))) {",
-                    "if (state.mayWrite(server) && leaseExpiring) {"));
+                    "if (state.mayWrite(server) && leaseExpiring) {"),
+            scenarioMutant(
+                    "a catch-up ignores a member that is out of sync and ahead",
+                    master("rules/selection/FailoverCatchUp"),
+                    "|| LosslessProof.outOfSyncAndAhead(snapshot, position) != null",
+                    ""));
 }

@@ -86,7 +86,10 @@ public final class FailoverCatchUp {
     static @Nullable Verdict check(
             GroupSnapshot snapshot, Phase.Sealing sealing, Phase.CatchUp catchUp, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
-        if (isRefuted(group, catchUp, UnmanagedAcksRule.proofGap(snapshot) != null)) {
+        List<Position> position = List.of(group.protocol().parse(catchUp.position()));
+        boolean outsideAcks = UnmanagedAcksRule.proofGap(snapshot) != null
+                || LosslessProof.outOfSyncAndAhead(snapshot, position) != null;
+        if (isRefuted(group, catchUp, outsideAcks)) {
             return null;
         }
         List<ReceivedReport> proved = PositionComparison.mostAdvanced(snapshot, sealed).stream()
@@ -134,12 +137,12 @@ public final class FailoverCatchUp {
     }
 
     /**
-     * True if the old primary has reported writes since the proof that no sealed replica need have: cancelled commits,
-     * or those that a client outside the group has acknowledged.
+     * True if writes have become known since the proof that no sealed replica need have: cancelled commits, or those
+     * that a server outside the sync set has acknowledged.
      */
-    private static boolean isRefuted(Group group, Phase.CatchUp catchUp, boolean unmanagedAcks) {
+    private static boolean isRefuted(Group group, Phase.CatchUp catchUp, boolean outsideAcks) {
         return catchUp.proof().basis() == Proof.Basis.SEALED_QUORUM
-                && (!group.protocol().parse(catchUp.position()).covers(group.parsedMinPosition()) || unmanagedAcks);
+                && (!group.protocol().parse(catchUp.position()).covers(group.parsedMinPosition()) || outsideAcks);
     }
 
     /** The donor from which this member must replicate now; null if it must be sealed. */

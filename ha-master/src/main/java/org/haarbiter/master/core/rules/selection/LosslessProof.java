@@ -43,7 +43,8 @@ public final class LosslessProof {
                     + " required replicas have reported all writes that they acknowledged"
                     + describeUncounted(snapshot, sealed);
         }
-        String ahead = outOfSyncAndAhead(snapshot, sealed);
+        String ahead = outOfSyncAndAhead(
+                snapshot, sealed.stream().map(ReceivedReport::received).toList());
         return ahead != null
                 ? ahead + " is out of sync, but may have acknowledged writes that no sealed replica has"
                 : UnmanagedAcksRule.proofGap(snapshot);
@@ -66,11 +67,11 @@ public final class LosslessProof {
     }
 
     /**
-     * A member that does not count as a replica, yet has or had more of the primary's own writes than every sealed
-     * replica; null if there is none. It may have replicated under an outdated goal, for too short a time to be noticed
+     * A member that does not count as a replica, yet has or had more of the primary's own writes than each of these
+     * positions; null if there is none. It may have replicated under an outdated goal, for too short a time to be noticed
      * by {@link UnmanagedAcksRule}.
      */
-    private static @Nullable String outOfSyncAndAhead(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
+    static @Nullable String outOfSyncAndAhead(GroupSnapshot snapshot, List<Position> sealed) {
         Group group = snapshot.adopted();
         if (!group.history().writerHistory().isKnown()) {
             return null;
@@ -93,10 +94,9 @@ public final class LosslessProof {
         return null;
     }
 
-    private static boolean isAhead(Group group, Position position, List<ReceivedReport> sealed) {
+    private static boolean isAhead(Group group, Position position, List<Position> sealed) {
         Position writes = group.acknowledgedPart(position);
-        return !group.parsedMinPosition().covers(writes)
-                && sealed.stream().noneMatch(replica -> replica.received().covers(writes));
+        return !group.parsedMinPosition().covers(writes) && sealed.stream().noneMatch(other -> other.covers(writes));
     }
 
     /** Model rules: {@code COUNT_ONLY_COMPLETE}, {@code COUNT_ONLY_SYNC}. */
