@@ -208,6 +208,28 @@ public final class ConnectionReset implements AutoCloseable {
         }
     }
 
+    /** Resets the connections with these inodes, on any port. Does nothing if connections cannot be reset. */
+    public synchronized void resetSockets(Set<Integer> inodes) {
+        if (unavailable != null || fd < 0 || inodes.isEmpty()) {
+            return;
+        }
+        IntConsumer collector = offset -> {
+            if (inodes.contains(inBytes.getInt(offset + INODE_OFFSET))) {
+                inBytes.get(offset + 4, id);
+                add(inBytes.get(offset));
+            }
+        };
+        try {
+            foundCount = 0;
+            discardResponses();
+            dump(AF_INET, OPEN_STATES, 0, 0, collector);
+            dump(AF_INET6, OPEN_STATES, 0, 0, collector);
+            destroyFound();
+        } catch (LastErrorException e) {
+            LOG.warn("cannot reset the server's connections: {}", LibC.describe(e));
+        }
+    }
+
     /** Resets all connections at a local address, on any port. Does nothing if connections cannot be reset. */
     synchronized void resetAt(InetAddress local) {
         if (unavailable != null || fd < 0) {

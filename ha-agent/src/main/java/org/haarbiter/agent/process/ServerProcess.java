@@ -11,8 +11,8 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
-import java.util.Collections;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.text.ErrorText;
@@ -53,6 +53,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     private final Memory statMemory = new Memory(STAT_BYTES);
     private final ByteBuffer statText = statMemory.getByteBuffer(0, STAT_BYTES);
     private final ProcStat stat = new ProcStat();
+    private final Set<Runnable> sessionClosers = ConcurrentHashMap.newKeySet();
     private volatile @Nullable String exitReason;
     private volatile boolean indirect;
     private volatile SqlProcessLocator.@Nullable Listener inheritedListener;
@@ -177,11 +178,38 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
         return SocketTable.descriptors(pid).keySet();
     }
 
+    /**
+     * Lists the process's listeners and connections.
+     *
+     * @throws IOException if it has exited, or belongs to another user
+     */
+    public ServingSockets servingSockets() throws IOException {
+        try {
+            return SocketTable.servingSockets(Path.of("/proc/" + pid + "/net"), sockets());
+        } catch (DirectoryIteratorException e) {
+            throw e.getCause();
+        }
+    }
+
+    /** Registers the action that closes one of the agent's sessions with this process. It must not block. */
+    public void addSession(Runnable closer) {
+        sessionClosers.add(closer);
+    }
+
+    public void removeSession(Runnable closer) {
+        sessionClosers.remove(closer);
+    }
+
+    /** Closes the agent's idle sessions, for which MySQL's shutdown would wait 10 s. */
+    public void closeSessions() {
+        sessionClosers.forEach(Runnable::run);
+    }
+
     /** False if the process has neither a listener nor a connection to a client. True if that cannot be determined. */
     public boolean mayServeClients() {
         try {
-            return !Collections.disjoint(sockets(), SocketTable.servingSockets(Path.of("/proc/" + pid + "/net")));
-        } catch (IOException | DirectoryIteratorException e) {
+            return !servingSockets().isEmpty();
+        } catch (IOException e) {
             LOG.warn("cannot list the sockets of server process {}: {}", pid, ErrorText.of(e));
             return true;
         }

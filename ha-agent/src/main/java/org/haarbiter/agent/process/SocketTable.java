@@ -94,24 +94,29 @@ public final class SocketTable {
         }
     }
 
-    /**
-     * The inodes of the sockets that may serve a client: TCP listeners, open TCP connections, and Unix domain sockets
-     * with a name.
-     */
-    static Set<Integer> servingSockets(Path directory) throws IOException {
-        Set<Integer> inodes = new HashSet<>();
+    /** Classifies those of these sockets that may serve a client. */
+    static ServingSockets servingSockets(Path directory, Set<Integer> inodes) throws IOException {
+        Set<Integer> listeners = new HashSet<>();
+        Map<Integer, Integer> remotePorts = new HashMap<>();
+        Set<Integer> unixConnections = new HashSet<>();
         forEachTcpRow(directory, fields -> {
-            if (TCP_OPEN.contains(fields[3])) {
-                inodes.add(Integer.parseUnsignedInt(fields[9]));
+            if (TCP_OPEN.contains(fields[3]) && inodes.contains(Integer.parseUnsignedInt(fields[9]))) {
+                int inode = Integer.parseUnsignedInt(fields[9]);
+                if (fields[3].equals(TCP_LISTENING)) {
+                    listeners.add(inode);
+                } else {
+                    remotePorts.put(inode, address(fields[2]).getPort());
+                }
             }
         });
         forEachLine(directory.resolve("unix"), line -> {
             Matcher row = UNIX_NAMED.matcher(line);
-            if (row.matches()) {
-                inodes.add((int) Long.parseLong(row.group(1)));
+            if (row.matches() && inodes.contains((int) Long.parseLong(row.group(1)))) {
+                (UNIX_LISTENER.matcher(line).matches() ? listeners : unixConnections)
+                        .add((int) Long.parseLong(row.group(1)));
             }
         });
-        return inodes;
+        return new ServingSockets(!listeners.isEmpty(), remotePorts, unixConnections.size());
     }
 
     /** The Unix domain listeners that have a name. */

@@ -29,6 +29,10 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
     private volatile @Nullable MysqlConnection session;
     private volatile String instance = "";
     private volatile long connectionId;
+    private final Runnable closer = this::disconnectIfIdle;
+
+    /** The process with which {@link #closer} is registered. */
+    private @Nullable ServerProcess registeredWith;
 
     /** A task that uses the session. */
     @FunctionalInterface
@@ -179,12 +183,28 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
             throw e instanceof MysqlException cause ? cause : MysqlException.connectionLost(ErrorText.of(e));
         }
         session = newSession;
+        server.addSession(closer);
+        registeredWith = server;
         instance = server.instance();
         connectionId = newSession.connectionId();
         return newSession;
     }
 
+    private void disconnectIfIdle() {
+        if (!lock.isHeldByCurrentThread() && lock.tryLock()) {
+            try {
+                disconnect();
+            } finally {
+                lock.unlock();
+            }
+        }
+    }
+
     private void disconnect() {
+        if (registeredWith != null) {
+            registeredWith.removeSession(closer);
+            registeredWith = null;
+        }
         MysqlConnection current = session;
         session = null;
         if (current != null) {
