@@ -122,12 +122,12 @@ groups:
           description: "Its server does not respond to its agent, or the agent is unreachable. Run 'hactl status'."
           runbook_url: '{{ range query "arbiter:problem_codes:info" }}{{ .Labels.url }}{{ end }}#server_down'
       - alert: ArbiterServerUnhealthy
-        expr: max by (group, member, state) (ha_server_state{state=~"hung|rejecting|unknown"}) == 1 unless on (group, member) ha_member_downtime == 1
+        expr: max by (group, member, state) (ha_server_state{state=~"hung|blocked|inaccessible|unknown"}) == 1 unless on (group, member) ha_member_downtime == 1
         for: 30s
         labels: {severity: warning}
         annotations:
           summary: "Server {{ $labels.member }} of {{ $labels.group }} is unhealthy ({{ $labels.state }})"
-          description: "A hung server does not respond, and may have a hung disk. A rejecting server rejects connections or writes, and may have a full disk. The state is unknown if the agent cannot probe the server. Run 'hactl status'."
+          description: "A hung server does not respond, and may have a hung disk. A blocked server executes no writes, and may have a full disk. An inaccessible one has no connection left for its agent. The state is unknown if the agent cannot probe the server. Run 'hactl status'."
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#the-disk-is-full-or-hangs'
       - alert: ArbiterReplicationStopped
         expr: ha_replication_receiving == 0 and on (group, member) ha_server_writable == 0 and on (group, member) ha_server_state{state="running"} == 1 unless on (group, member) ha_member_downtime == 1

@@ -393,15 +393,15 @@ tests:
     interval: 10s
     input_series:
       - *master
-      - {series: 'ha_server_state{group="shop", member="b", state="rejecting", instance="db2"}', values: '1x30'}
+      - {series: 'ha_server_state{group="shop", member="b", state="blocked", instance="db2"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
         alertname: ArbiterServerUnhealthy
         exp_alerts:
-          - exp_labels: {group: "shop", member: "b", state: "rejecting", severity: "warning"}
+          - exp_labels: {group: "shop", member: "b", state: "blocked", severity: "warning"}
             exp_annotations:
-              summary: "Server b of shop is unhealthy (rejecting)"
-              description: "A hung server does not respond, and may have a hung disk. A rejecting server rejects connections or writes, and may have a full disk. The state is unknown if the agent cannot probe the server. Run 'hactl status'."
+              summary: "Server b of shop is unhealthy (blocked)"
+              description: "A hung server does not respond, and may have a hung disk. A blocked server executes no writes, and may have a full disk. An inaccessible one has no connection left for its agent. The state is unknown if the agent cannot probe the server. Run 'hactl status'."
               runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#the-disk-is-full-or-hangs"
   - name: ArbiterServerUnhealthy is quiet
     interval: 10s

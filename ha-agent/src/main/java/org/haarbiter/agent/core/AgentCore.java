@@ -186,7 +186,7 @@ public final class AgentCore {
         }
         fencing.onObservation(
                 observation, before != null && !before.instance().equals(observation.instance()), startNanos);
-        if (FencingPolicy.acceptsCommands(observation)) {
+        if (observation.state().acceptsCommands()) {
             reconciler.onObservation(before, observation, goal, probes.respondedNanos(), effectiveNanos);
             completeness.onObservation(before, observation, goal, heartbeats.isGoalForCurrentData());
         }
@@ -562,7 +562,7 @@ public final class AgentCore {
             return null;
         }
         boolean writable = reconciler.state().writableEpoch() == currentGoal.epoch()
-                && FencingPolicy.acceptsCommands(server)
+                && server.state().acceptsCommands()
                 && server.writable();
         return requester.startRound(currentGoal, writable, fencing.fenceGraceNanos(), nowNanos);
     }
@@ -629,7 +629,7 @@ public final class AgentCore {
         }
         Observation server = observation();
         // A failed probe shows no writable server either.
-        boolean readOnly = FencingPolicy.acceptsCommands(server)
+        boolean readOnly = server.state().acceptsCommands()
                 && server.responded()
                 && !reconciler.state().mayWrite(server);
         return readOnly || server.state() == ServerState.DEAD ? WriteStatus.STOPPED : WriteStatus.UNCONFIRMED;
@@ -726,7 +726,7 @@ public final class AgentCore {
             requester.clearRounds();
         }
         Observation server = lastObservation;
-        return server == null || (server.isStandby() && FencingPolicy.acceptsCommands(server))
+        return server == null || (server.isStandby() && server.state().acceptsCommands())
                 ? null
                 : reconciler.nextStep(server, probes.fullResponseNanos(), goal, nowNanos);
     }

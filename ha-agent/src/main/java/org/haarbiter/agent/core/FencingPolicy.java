@@ -97,11 +97,6 @@ final class FencingPolicy {
         }
     }
 
-    /** True if the server accepts commands. An existing connection still works while the server rejects new ones. */
-    static boolean acceptsCommands(Observation server) {
-        return server.state() == ServerState.RUNNING || server.state() == ServerState.REJECTING;
-    }
-
     /**
      * Processes the result of a probe.
      *
@@ -109,7 +104,7 @@ final class FencingPolicy {
      */
     void onObservation(Observation server, boolean restarted, long startNanos) {
         acksInherited &= !server.showsAcksOff() && !restarted;
-        if (acceptsCommands(server)) {
+        if (server.state().acceptsCommands()) {
             responseDeadlineNanos = Long.MIN_VALUE;
         } else if (restarted || server.state() == ServerState.STARTING) {
             responseDeadlineNanos = startNanos + FIRST_RESPONSE_NANOS;
@@ -215,8 +210,8 @@ final class FencingPolicy {
         }
         boolean expired = lease.remainingNanos(nowNanos) == 0;
         boolean starting = server.state() == ServerState.STARTING;
-        boolean unfenced =
-                !starting && (state.fencedEpoch() != goal.epoch() || (acceptsCommands(server) && server.writable()));
+        boolean unfenced = !starting
+                && (state.fencedEpoch() != goal.epoch() || (server.state().acceptsCommands() && server.writable()));
         return switch (goal.role()) {
             case PRIMARY ->
                 writable && !lease.allows(goal.epoch(), nowNanos)

@@ -394,7 +394,7 @@ final class Reconciler {
             fencing = true;
             return fence;
         }
-        if (goal == null || !FencingPolicy.acceptsCommands(server) || !heartbeats.isGoalForCurrentProcess()) {
+        if (goal == null || !server.state().acceptsCommands() || !heartbeats.isGoalForCurrentProcess()) {
             return null;
         }
         if (!isIdle()) {
@@ -450,7 +450,7 @@ final class Reconciler {
         if (goal == null
                 || !heartbeats.isGoalForCurrentProcess()
                 || !isIdle()
-                || !FencingPolicy.acceptsCommands(server)) {
+                || !server.state().acceptsCommands()) {
             return null;
         }
         if (goal.role() == TargetRole.PRIMARY && server.writable() && state.writableEpoch() != goal.epoch()) {

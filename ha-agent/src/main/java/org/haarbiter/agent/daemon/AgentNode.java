@@ -357,8 +357,8 @@ public final class AgentNode implements AutoCloseable {
             return;
         }
         boolean available = switch (report.state()) {
-            case RUNNING, REJECTING, UNKNOWN -> report.data().validity() != DataValidity.REBUILDING;
-            case STARTING, HUNG, DEAD -> false;
+            case RUNNING, BLOCKED, INACCESSIBLE, UNKNOWN -> report.data().validity() != DataValidity.REBUILDING;
+            case STARTING, STOPPING, HUNG, DEAD -> false;
         };
         HostPort source = goal != null && goal.role() == TargetRole.REPLICA ? goal.source() : null;
         passwordKeeper.onServer(
@@ -424,8 +424,7 @@ public final class AgentNode implements AutoCloseable {
             // server.
             preparation.update(goal, report);
         }
-        if (report.serverReached()
-                && (report.state() == ServerState.RUNNING || report.state() == ServerState.REJECTING)) {
+        if (report.serverReached() && report.state().acceptsCommands()) {
             // Only on first contact: a node that is elected later must wait for its goal instead of fencing
             // immediately.
             if (!serverSeen && engine.hasAdoptionMarker()) {

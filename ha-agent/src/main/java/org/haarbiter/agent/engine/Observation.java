@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.report.AckStatus;
 import org.haarbiter.common.model.report.CheckResults;
 import org.haarbiter.common.model.report.ClusterNode;
@@ -206,6 +207,40 @@ public record Observation(
                 ackStatus,
                 sendsAcks,
                 newProblems,
+                data,
+                priority,
+                node,
+                checks,
+                fullResponse,
+                relayLogGeneration,
+                ageNanos,
+                stoppedThreads);
+    }
+
+    /**
+     * Returns a copy for a server that has no connection left for further clients. It still replicates and
+     * acknowledges, but gets no readers, and is promoted last.
+     *
+     * @param message the evidence, as a clause
+     */
+    public Observation atConnectionLimit(String message) {
+        List<Problem> all = new ArrayList<>(problems);
+        all.add(Problem.warning(
+                        ProblemCode.SERVER_REJECTS_CLIENTS,
+                        Problem.withPeriod("The server rejects new clients: " + message),
+                        "Raise that limit, or close idle connections.")
+                .withSeverity(writable() ? Severity.CRITICAL : Severity.WARNING));
+        return withProblems(all).copyWith(priority == 0 ? 0 : LAST_PRIORITY, checks.withRejectsReads(true));
+    }
+
+    /** Returns a copy with the given {@link AckStatus#cancelledUpTo}. */
+    public Observation withCancelledUpTo(String position) {
+        return new Observation(
+                server,
+                replication,
+                ackStatus.withCancelledUpTo(position),
+                sendsAcks,
+                problems,
                 data,
                 priority,
                 node,

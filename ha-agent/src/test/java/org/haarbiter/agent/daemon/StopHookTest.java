@@ -133,7 +133,7 @@ class StopHookTest {
             Duration probeTimeout = TIMEOUT.dividedBy(8);
             assertThat(engine.observe(probeTimeout).state())
                     .as("a node that is slow to reject its first login")
-                    .isEqualTo(ServerState.REJECTING);
+                    .isEqualTo(ServerState.INACCESSIBLE);
             AtomicInteger attempts = new AtomicInteger();
 
             boolean safe = StopHook.fence(

@@ -148,7 +148,7 @@ final class ScenarioServer {
                 Observation.DEFAULT_PRIORITY,
                 node,
                 CheckResults.NONE.withRejectsReads(rejectsReads),
-                fullResponse && (state == ServerState.RUNNING || state == ServerState.REJECTING),
+                fullResponse && state.acceptsCommands(),
                 relayLogGeneration,
                 0,
                 stopped);

@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  * @param role {@code primary}, {@code replica}, {@code fenced} (taken out of service by an operator),
  *     {@code out-of-sync} (fenced until its history is known to be contained in the primary's) or {@code none} (not
  *     part of the group yet)
- * @param state {@code running}, {@code starting}, {@code rejecting}, {@code hung}, {@code dead}, {@code unknown}, or
+ * @param state {@code running}, {@code starting}, {@code blocked} (it executes no writes), {@code inaccessible} (it
+ *     rejects its agent), {@code stopping}, {@code hung}, {@code dead}, {@code unknown}, or
  *     {@code unreachable} if there is no recent heartbeat
  * @param healthy true if the member is reachable, running and fulfilling its role
  * @param detail the agent's evidence for the state; empty while the member is healthy

@@ -490,7 +490,8 @@ public final class MessageDecoder {
             case CAUSE_DISK -> StateCause.DISK;
             case CAUSE_LOGIN_REJECTED -> StateCause.LOGIN_REJECTED;
             case CAUSE_FENCE -> StateCause.FENCE;
-            case UNRECOGNIZED -> throw new WireException("report.state_cause", message.getStateCauseValue(), "0 to 4");
+            case CAUSE_SHUTDOWN -> StateCause.SHUTDOWN;
+            case UNRECOGNIZED -> throw new WireException("report.state_cause", message.getStateCauseValue(), "0 to 5");
         };
     }
 
@@ -617,10 +618,12 @@ public final class MessageDecoder {
             case STATE_UNKNOWN -> ServerState.UNKNOWN;
             case STATE_RUNNING -> ServerState.RUNNING;
             case STATE_STARTING -> ServerState.STARTING;
-            case STATE_REJECTING -> ServerState.REJECTING;
+            case STATE_BLOCKED -> ServerState.BLOCKED;
+            case STATE_INACCESSIBLE -> ServerState.INACCESSIBLE;
+            case STATE_STOPPING -> ServerState.STOPPING;
             case STATE_HUNG -> ServerState.HUNG;
             case STATE_DEAD -> ServerState.DEAD;
-            case UNRECOGNIZED -> throw new WireException("report.state", number, "0 to 5");
+            case UNRECOGNIZED -> throw new WireException("report.state", number, "0 to 7");
         };
     }
 

@@ -481,6 +481,7 @@ public final class MessageEncoder {
             case DISK -> StateCauseMessage.CAUSE_DISK;
             case LOGIN_REJECTED -> StateCauseMessage.CAUSE_LOGIN_REJECTED;
             case FENCE -> StateCauseMessage.CAUSE_FENCE;
+            case SHUTDOWN -> StateCauseMessage.CAUSE_SHUTDOWN;
         };
     }
 
@@ -499,7 +500,9 @@ public final class MessageEncoder {
             case UNKNOWN -> ServerStateMessage.STATE_UNKNOWN;
             case RUNNING -> ServerStateMessage.STATE_RUNNING;
             case STARTING -> ServerStateMessage.STATE_STARTING;
-            case REJECTING -> ServerStateMessage.STATE_REJECTING;
+            case BLOCKED -> ServerStateMessage.STATE_BLOCKED;
+            case INACCESSIBLE -> ServerStateMessage.STATE_INACCESSIBLE;
+            case STOPPING -> ServerStateMessage.STATE_STOPPING;
             case HUNG -> ServerStateMessage.STATE_HUNG;
             case DEAD -> ServerStateMessage.STATE_DEAD;
         };

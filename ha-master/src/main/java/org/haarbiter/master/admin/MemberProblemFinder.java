@@ -16,6 +16,7 @@ import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.common.model.report.ServerState;
+import org.haarbiter.common.model.report.StateCause;
 import org.haarbiter.common.model.report.VirtualIpStatus;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.enrollment.Enrollments;
@@ -242,7 +243,7 @@ final class MemberProblemFinder {
      * server.
      */
     private Problem unconnectedProblem(MemberReport unconnected) {
-        if (unconnected.state() == ServerState.REJECTING) {
+        if (unconnected.state() == ServerState.INACCESSIBLE) {
             return Problem.warning(
                     ProblemCode.SERVER_REJECTS_CLIENTS,
                     Problem.withPeriod(
@@ -274,6 +275,9 @@ final class MemberProblemFinder {
             // The state is that of the last process that the agent could identify.
             return report.loginRejection();
         }
+        if (report.server().cause() == StateCause.SHUTDOWN) {
+            return shutdownProblem(lastReport);
+        }
         return switch (report.state()) {
             case RUNNING -> null;
             case UNKNOWN ->
@@ -286,13 +290,12 @@ final class MemberProblemFinder {
                         ProblemCode.SERVER_STARTING,
                         "The server is starting" + detail,
                         "Wait, or check its error log.");
-            case REJECTING ->
+            case BLOCKED, INACCESSIBLE ->
                 Problem.warning(
                         ProblemCode.SERVER_REJECTS_CLIENTS,
                         "The server rejects clients or writes" + detail,
-                        lastReport.data().isTransferring()
-                                ? "This is expected while a rebuild restarts the server."
-                                : "Remove the cause. The member recovers automatically.");
+                        "Remove the cause. The member recovers automatically.");
+            case STOPPING -> shutdownProblem(lastReport);
             case HUNG ->
                 Problem.warning(
                         ProblemCode.SERVER_HUNG,
@@ -306,6 +309,15 @@ final class MemberProblemFinder {
                                 ? "Check its error log and restart it."
                                 : "Check its error log and restart it. It starts read-only and rejoins automatically.");
         };
+    }
+
+    private static Problem shutdownProblem(ReceivedReport lastReport) {
+        return Problem.warning(
+                ProblemCode.SERVER_DOWN,
+                "The server is shutting down.",
+                lastReport.data().isTransferring()
+                        ? "This is expected while a rebuild restarts the server."
+                        : "Start it again once its process has exited.");
     }
 
     private Problem addressChangedProblem(Member recorded, ReceivedReport lastReport, String role) {

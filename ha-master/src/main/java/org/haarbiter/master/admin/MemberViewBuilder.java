@@ -85,9 +85,7 @@ final class MemberViewBuilder {
                                 lastReport.received().transactions()
                                         - lastReport.applied().transactions()),
                         // The last lag of an unresponsive server is stale.
-                        fresh && (report.state() == ServerState.RUNNING || report.state() == ServerState.REJECTING)
-                                ? Views.nullIfUnknown(report.lagMillis())
-                                : null),
+                        fresh && report.state().acceptsCommands() ? Views.nullIfUnknown(report.lagMillis()) : null),
                 new MemberView.Agent(
                         Views.millis(snapshot.nowNanos() - lastReport.arrivedNanos()),
                         recorded == null ? report.electable() : EligibilityCheck.isElectable(snapshot, recorded),

@@ -8,7 +8,6 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.api.GroupHistoryView;
 import org.haarbiter.common.model.report.MemberReport;
-import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Group;
@@ -51,7 +50,7 @@ public final class ReplicationHistory {
             MemberReport report = received.report();
             // The last values of an unresponsive server are stale.
             if (nowNanos - received.arrivedNanos() >= heartbeatTimeoutNanos
-                    || (report.state() != ServerState.RUNNING && report.state() != ServerState.REJECTING)) {
+                    || !report.state().acceptsCommands()) {
                 continue;
             }
             var member = group.members().get(report.member());

@@ -98,7 +98,7 @@ record SentinelGroup(
         List<MemberReport> running = reports.values().stream()
                 .filter(last -> nowNanos - last.arrivedNanos() < heartbeatTimeoutNanos)
                 .map(ReceivedReport::report)
-                .filter(report -> report.state() == ServerState.RUNNING || report.state() == ServerState.REJECTING)
+                .filter(report -> report.state().acceptsCommands())
                 .toList();
         HostPort primary = null;
         long mostVotes = 0;

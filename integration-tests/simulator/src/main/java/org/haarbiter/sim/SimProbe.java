@@ -169,7 +169,7 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
             throw ProbeException.notListening("connection refused");
         }
         if (isRedis() && hasFault(Kind.CONNECTION_LIMIT)) {
-            throw ProbeException.loginRejected(ServerState.REJECTING, "too many connections");
+            throw ProbeException.loginRejected(ServerState.INACCESSIBLE, "too many connections");
         }
     }
 
@@ -225,7 +225,7 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
         world.count("probe-partial");
         Observation partial =
                 combine(response, lastComplete == null ? withoutReplication(response) : lastComplete, false);
-        return rejected ? inState(partial, ServerState.REJECTING) : partial;
+        return rejected ? inState(partial, ServerState.INACCESSIBLE) : partial;
     }
 
     /** The replication state now. It lacks the server's own commits, which only the first statement reads. */

@@ -73,7 +73,7 @@ public final class DiskCanary implements AutoCloseable {
          * the fence.
          */
         public ServerState state(boolean primary) {
-            return kind == Kind.HUNG || (kind == Kind.FAILED && primary) ? ServerState.HUNG : ServerState.REJECTING;
+            return kind == Kind.HUNG || (kind == Kind.FAILED && primary) ? ServerState.HUNG : ServerState.BLOCKED;
         }
     }
 

@@ -375,7 +375,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
                 rejections.forEach(rejection -> causes.add(detail(rejection)));
             }
             detail = String.join("; ", causes);
-            state = detail.isEmpty() ? ServerState.RUNNING : ServerState.REJECTING;
+            state = detail.isEmpty() ? ServerState.RUNNING : ServerState.BLOCKED;
         }
         if (shardsOnHold && !mayChange) {
             problems.add(Problem.warning(
@@ -552,7 +552,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
     /** The failure for a node that runs, and may accept writes, but that this agent cannot fence. */
     private ProbeException lockedOut(String message) {
         return ProbeException.loginRejected(
-                monitor.server() == null ? ServerState.REJECTING : ServerState.UNKNOWN, message);
+                monitor.server() == null ? ServerState.INACCESSIBLE : ServerState.UNKNOWN, message);
     }
 
     /**

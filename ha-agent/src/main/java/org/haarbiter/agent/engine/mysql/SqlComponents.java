@@ -18,7 +18,6 @@ public record SqlComponents(
         FenceRunner fences,
         WriteDrainer drainer,
         ReaderEvictor evictor,
-        SqlProbe serverProbe,
         SqlObserver observer,
         SqlHousekeeper housekeeper,
         RebuildCoordinator rebuilds,

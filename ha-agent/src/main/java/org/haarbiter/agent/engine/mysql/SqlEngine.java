@@ -24,6 +24,7 @@ import org.haarbiter.agent.engine.mysql.checks.SourceChecker;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.FenceRunner;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
+import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
@@ -40,13 +41,14 @@ import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
 import org.haarbiter.agent.engine.mysql.workarounds.BlockedWriteResolver;
 import org.haarbiter.agent.engine.mysql.workarounds.ReaderEvictor;
 import org.haarbiter.agent.engine.mysql.workarounds.SemiSyncDriftDetector;
+import org.haarbiter.agent.engine.mysql.workarounds.ShutdownGuard;
 import org.haarbiter.agent.engine.mysql.workarounds.StallResolver;
+import org.haarbiter.agent.engine.probe.ShutdownStage;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.ConnectivityFailure;
 import org.haarbiter.common.model.report.ResourceUsage;
-import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -85,6 +87,7 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
     private final OriginalsRecorder originals;
     private final SqlPreparer preparer;
     private final ServerStarter starter;
+    private final ShutdownGuard shutdownGuard;
 
     /** The server process that was drained and not promoted since; empty for none. */
     private volatile String drainedInstance = "";
@@ -130,6 +133,7 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
         this.originals = new OriginalsRecorder(local);
         this.preparer = new SqlPreparer(local, originals, housekeeper::recheck, this::onShutdown);
         this.starter = new ServerStarter(local);
+        this.shutdownGuard = new ShutdownGuard(local, this::onShutdownWithStalledCommits);
         WriteDrainer drainer = new WriteDrainer(commands, fences, observer, rebuilds);
         this.parts = new SqlComponents(
                 local,
@@ -137,7 +141,6 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
                 fences,
                 drainer,
                 evictor,
-                serverProbe,
                 observer,
                 housekeeper,
                 rebuilds,
@@ -158,8 +161,13 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
         }
 
         @Override
-        public Observation onResponse(ProbeResult probe, Deadline deadline) {
-            return observer.observeRunning(probe, deadline);
+        public Observation onResponse(ProbeResult probe, MysqlConnection session, Deadline deadline) {
+            return observer.observeRunning(probe, session, deadline);
+        }
+
+        @Override
+        public ShutdownStage checkShutdown(ServerProcess server) {
+            return shutdownGuard.check(server, observer.syncReplicaPorts(), serverProbe.notListeningNanos());
         }
 
         @Override
@@ -175,6 +183,9 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
 
     /** Always the same instance. It is first needed by a probe or a command, so the subclass can create it. */
     protected abstract StatusReader statusReader();
+
+    /** See {@link ShutdownGuard.StalledCommits#onShutdown}. */
+    protected abstract boolean onShutdownWithStalledCommits(Observation last);
 
     /** Implements {@link #drain}, except for the external channel. */
     protected abstract @Nullable Observation drainWrites(ServerProcess server, Deadline deadline)
@@ -313,12 +324,14 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
     public final Observation observe(Duration timeout) {
         Observation observation =
                 local.monitor().observe(Deadline.after(timeout).nanos());
-        housekeeper.setResponsive(
-                (observation.state() == ServerState.RUNNING || observation.state() == ServerState.REJECTING)
-                        && serverProbe.isVersionSupported());
+        housekeeper.setResponsive(observation.state().acceptsCommands() && serverProbe.isVersionSupported());
         rebuilds.detectLogReset(observation);
         afterProbe(observation);
-        return rebuilds.withRebuildProblem(observation);
+        // Without a response, the observation repeats the last one. A shutdown may have cancelled commits since.
+        return rebuilds.withRebuildProblem(
+                observation.responded()
+                        ? observation
+                        : observation.withCancelledUpTo(statusReader().cancelledUpTo()));
     }
 
     /** Called on the probe thread after every probe, even if the server is down. */

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import org.haarbiter.agent.engine.EngineException;
@@ -20,6 +21,7 @@ import org.haarbiter.agent.engine.mysql.checks.ProblemCollector;
 import org.haarbiter.agent.engine.mysql.checks.SourceChecker;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
+import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.Query;
@@ -37,6 +39,7 @@ import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.engine.mysql.replication.SourceErrorTracker;
 import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
 import org.haarbiter.agent.engine.mysql.workarounds.CommitDeadlockDetector;
+import org.haarbiter.agent.engine.mysql.workarounds.ConnectionReserve;
 import org.haarbiter.agent.engine.mysql.workarounds.StallResolver;
 import org.haarbiter.agent.engine.probe.RejectedConnections;
 import org.haarbiter.agent.engine.probe.ServerMonitor;
@@ -56,12 +59,16 @@ import org.haarbiter.common.model.report.ServerStatus;
 import org.haarbiter.common.model.report.StateCause;
 import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Builds the observations of a running server from its replication status and the results of the checks. The probe
  * thread calls {@link #reset} and {@link #observeRunning}; any thread may call the other methods.
  */
 public final class SqlObserver implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(SqlObserver.class);
+
     private static final int UNKNOWN_VARIABLE = 1193;
 
     /** A constant, so that the JVM does not link it during a failover. */
@@ -101,6 +108,7 @@ public final class SqlObserver implements AutoCloseable {
     private boolean logClosed;
     private boolean deadlocked;
     private final CommitDeadlockDetector deadlockDetector;
+    private final ConnectionReserve reserve;
     private final SourceErrorTracker sourceErrors = new SourceErrorTracker();
     private final RejectedConnections rejectedConnections = new RejectedConnections("max_connections");
     private final ApplierErrorTracker applierErrors = new ApplierErrorTracker();
@@ -134,6 +142,7 @@ public final class SqlObserver implements AutoCloseable {
         this.statusConnection = new ReconnectingMysqlConnection(settings);
         this.replicaReader = new ReplicaConnectionReader(local.dialect());
         this.deadlockDetector = new CommitDeadlockDetector(local);
+        this.reserve = new ConnectionReserve(settings.replication().user());
         this.databases = new DatabaseScanner(settings.dataDirectory());
         this.canary =
                 new DiskCanary(settings.dataDirectory(), settings.timeouts().diskTimeoutMillis(), local::isAdopted);
@@ -176,6 +185,7 @@ public final class SqlObserver implements AutoCloseable {
         deadlockDetector.reset();
         stallResolver.onRequiredAcksSet();
         rejectedConnections.reset();
+        reserve.reset();
         configChecker.reset();
         sourceChecker.reset();
         reader.get().onNewProcess();
@@ -184,8 +194,10 @@ public final class SqlObserver implements AutoCloseable {
     /**
      * Queries the replication status of a server that has responded to the probe, and applies the workarounds for
      * stalls.
+     *
+     * @param probeSession the probe's own session, which is idle meanwhile
      */
-    Observation observeRunning(ProbeResult probe, Deadline deadline) {
+    Observation observeRunning(ProbeResult probe, MysqlConnection probeSession, Deadline deadline) {
         ServerProcess server = Objects.requireNonNull(monitor.server());
         List<Problem> problems = new ArrayList<>();
         String agentRejection = null;
@@ -212,6 +224,7 @@ public final class SqlObserver implements AutoCloseable {
             if (probe.writable()) {
                 stallResolver.guardCommits(statusConnection, server, status, lagEstimator.waitingMillis(), deadline);
             }
+            updateReserve(server, probe, status, deadline);
             verifyLog(server, probe.writable(), deadline);
             replicaReader.refresh(statusConnection, server, status.semiSync().syncReplicas(), deadline);
             if (!databases.isLocated(server.instance())) {
@@ -243,6 +256,7 @@ public final class SqlObserver implements AutoCloseable {
             // administrators.
             if (e.isTooManyConnections()) {
                 agentRejection = e.connectionLimitMessage();
+                reserveForAgent(probeSession, e, deadline);
             } else {
                 problems.add(configChecker.queryFailed("replication status", e));
             }
@@ -252,6 +266,7 @@ public final class SqlObserver implements AutoCloseable {
             problems.add(configChecker.queryFailed("replica connections", rejection));
         }
         ProblemCollector.addIfAny(problems, configChecker.loginProblem());
+        ProblemCollector.addIfAny(problems, reserve.problem());
         ProblemCollector.addIfAny(
                 problems, canary.unavailable() == null && hasSource() ? relayLog.problem() : canary.unavailable());
         ProblemCollector.addIfAny(problems, canary.rootProblem());
@@ -293,13 +308,12 @@ public final class SqlObserver implements AutoCloseable {
         ServerState state = ServerState.RUNNING;
         String detail = "";
         DiskCanary.DiskFailure failure = canary.failure() == null ? diskMonitor.failure() : canary.failure();
-        String limitMessage = agentRejection != null || status == null ? agentRejection : checkConnectionLimit(status);
         if (failure != null) {
             state = failure.state(probe.writable());
             detail = failure.detail();
-        } else if (limitMessage != null) {
-            state = ServerState.REJECTING;
-            detail = limitMessage;
+        } else if (agentRejection != null) {
+            state = ServerState.INACCESSIBLE;
+            detail = agentRejection;
         }
         long nowNanos = System.nanoTime();
         deadlocked = local.isAdopted()
@@ -336,6 +350,10 @@ public final class SqlObserver implements AutoCloseable {
         if (failure != null) {
             observation = observation.withCause(StateCause.DISK);
         }
+        String limitMessage = agentRejection != null || status == null ? null : checkConnectionLimit(status);
+        if (limitMessage != null) {
+            observation = observation.atConnectionLimit(limitMessage);
+        }
         return frequentResults.isLastResort() || slowResults.isLastResort()
                 ? observation.withPriority(Observation.LAST_PRIORITY)
                 : observation;
@@ -346,6 +364,12 @@ public final class SqlObserver implements AutoCloseable {
      */
     public boolean isDeadlocked() {
         return deadlocked;
+    }
+
+    /** See {@link ReplicaConnectionReader#ports}. Probe thread only. */
+    @Nullable
+    Set<Integer> syncReplicaPorts() {
+        return replicaReader.ports();
     }
 
     /** On a fenced server a waiting commit counts from the first probe, because a seal would kill the server. */
@@ -432,7 +456,33 @@ public final class SqlObserver implements AutoCloseable {
     private @Nullable String checkConnectionLimit(ReplicaStatus status) {
         rejectedConnections.update(status.connections().rejected());
         return rejectedConnections.message(
-                status.connections().open(), status.connections().limit());
+                status.connections().open(),
+                reserve.clientLimit(status.connections().limit()));
+    }
+
+    private void updateReserve(ServerProcess server, ProbeResult probe, ReplicaStatus status, Deadline deadline)
+            throws MysqlException {
+        // A released server may still have a reserve.
+        boolean commitsBlocked = local.isAdopted()
+                && probe.writable()
+                && status.semiSync().requiredAcks() > 0
+                && (lagEstimator.waitingMillis() > 0
+                        || status.semiSync().syncReplicas() < status.semiSync().requiredAcks());
+        reserve.update(
+                sql -> statusConnection.run(server, sql, deadline),
+                commitsBlocked,
+                status.connections().open(),
+                status.connections().limit());
+    }
+
+    private void reserveForAgent(MysqlConnection probeSession, MysqlException rejection, Deadline deadline) {
+        try {
+            if (local.isAdopted() && rejection.code() == MysqlException.TOO_MANY_CONNECTIONS) {
+                reserve.onAgentRejected(sql -> probeSession.run(sql, deadline));
+            }
+        } catch (MysqlException e) {
+            LOG.warn("cannot reserve connections for the agent: {}", e.getMessage());
+        }
     }
 
     /**

@@ -21,6 +21,7 @@ import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.probe.ProbeException;
 import org.haarbiter.agent.engine.probe.ServerMonitor;
 import org.haarbiter.agent.engine.probe.ServerProbe;
+import org.haarbiter.agent.engine.probe.ShutdownStage;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.agent.process.SqlProcessLocator;
 import org.haarbiter.agent.process.WatchedProcess;
@@ -78,7 +79,10 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
         void onNewProcess();
 
         /** Completes the observation of a server that has responded to the probe. */
-        Observation onResponse(ProbeResult probe, Deadline deadline);
+        Observation onResponse(ProbeResult probe, MysqlConnection session, Deadline deadline);
+
+        /** See {@link ServerProbe#checkShutdown}. */
+        ShutdownStage checkShutdown(ServerProcess server);
 
         /** The milliseconds since the last contact with the source; -1 if there was none. */
         long sourceLastSeenMillis();
@@ -114,7 +118,7 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
     }
 
     /** How long nothing has listened on the socket; 0 if a server does. Probe thread only. */
-    public long notListeningNanos() {
+    long notListeningNanos() {
         return closedNanos == null ? 0 : System.nanoTime() - closedNanos;
     }
 
@@ -134,6 +138,14 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
         }
         if (!current.isReady()) {
             login(current, deadline);
+        }
+        if (current.isPending()) {
+            // The listener may have used the session.
+            try {
+                current.drainPending(deadline);
+            } catch (MysqlException e) {
+                throw toProbeException(e);
+            }
         }
         if (!identified) {
             identifyByPidFile(current, deadline);
@@ -289,7 +301,7 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
                 throw ProbeException.loginRejected(ServerState.UNKNOWN, rejection);
             }
             throw e.isTooManyConnections()
-                    ? ProbeException.loginRejected(ServerState.REJECTING, e.connectionLimitMessage())
+                    ? ProbeException.loginRejected(ServerState.INACCESSIBLE, e.connectionLimitMessage())
                     : ProbeException.loginRejected(
                             ServerState.UNKNOWN,
                             "the agent cannot log in as " + settings.agent().user() + " (" + e.getMessage()
@@ -333,7 +345,7 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
         }
         threadPool = !probe.threadHandling().equals("one-thread-per-connection");
         monitor.recordWritable(probe.writable());
-        return probeListener.onResponse(probe, deadline);
+        return probeListener.onResponse(probe, Objects.requireNonNull(session), deadline);
     }
 
     private Observation unsupportedServer(SelectedRow row, String reason) {
@@ -361,6 +373,11 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
         if (current != null) {
             current.close();
         }
+    }
+
+    @Override
+    public ShutdownStage checkShutdown(ServerProcess server) {
+        return probeListener.checkShutdown(server);
     }
 
     @Override

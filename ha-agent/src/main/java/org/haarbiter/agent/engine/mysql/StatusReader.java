@@ -53,9 +53,7 @@ public interface StatusReader {
     }
 
     /** See {@link org.haarbiter.common.model.report.AckStatus#cancelledUpTo}. */
-    default String cancelledUpTo() {
-        return "";
-    }
+    String cancelledUpTo();
 
     /** See {@link org.haarbiter.common.model.report.AckStatus#unackedUpTo}. */
     default String unackedUpTo() {

@@ -51,7 +51,7 @@ public final class ProbeException extends Exception {
      * As {@link #timeout}, for a server that is listening but was never identified. It counts as rejecting its agent.
      */
     public static ProbeException loginPending(String message) {
-        return new ProbeException(Kind.TIMEOUT, ServerState.REJECTING, message);
+        return new ProbeException(Kind.TIMEOUT, ServerState.INACCESSIBLE, message);
     }
 
     /**

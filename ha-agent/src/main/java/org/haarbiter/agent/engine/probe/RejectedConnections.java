@@ -46,8 +46,6 @@ public final class RejectedConnections {
         boolean recentlyRejected = rejectionNanos != 0
                 && System.nanoTime() - rejectionNanos < RECENT_WINDOW_NANOS
                 && connections * 10 >= limit * 9;
-        return connections >= limit || recentlyRejected
-                ? "the server rejects new clients: " + connections + " connections (" + setting + " is " + limit + ")"
-                : null;
+        return connections >= limit || recentlyRejected ? "it has reached " + setting + " (" + limit + ")" : null;
     }
 }

@@ -29,6 +29,9 @@ public final class ServerMonitor<S> {
     /** A request that has timed out once is checked this many times per probe timeout. */
     private static final int CHECKS_PER_TIMEOUT = 4;
 
+    /** MySQL closes the last connections by force after about 10 s, and MariaDB after 20 s. */
+    private static final long MAX_CLOSING_NANOS = 30_000_000_000L;
+
     private enum Stage {
         IDLE,
         CONNECTING,
@@ -58,6 +61,11 @@ public final class ServerMonitor<S> {
     private boolean connectedToAttached;
 
     private boolean hasResponded;
+    private long closingSinceNanos = Long.MAX_VALUE;
+
+    /** True once the attached process has reached {@link ShutdownStage#CLOSED}. */
+    private boolean closed;
+
     private @Nullable ProbeException loginFailure;
     private long nextLoginNanos;
 
@@ -224,7 +232,7 @@ public final class ServerMonitor<S> {
         Observation previous = last;
         if (e.kind() == ProbeException.Kind.TIMEOUT
                 && previous != null
-                && (process == null ? previous.state() == ServerState.REJECTING : rejectsAfterRestart(previous))) {
+                && (process == null ? previous.state() == ServerState.INACCESSIBLE : rejectsAfterRestart(previous))) {
             // A server may be slow to reject a login. The masters must not take it for stopped meanwhile.
             return lastInState(null, previous.detail());
         }
@@ -236,15 +244,46 @@ public final class ServerMonitor<S> {
             probe.recheckProcess();
             return exited(exitReason, null);
         }
+        if (closed) {
+            return closedByShutdown();
+        }
         return switch (e.kind()) {
             case NOT_LISTENING ->
                 hasResponded
-                        ? lastInState(ServerState.REJECTING, "the server is shutting down (" + e.message() + ")")
+                        ? handleShutdown(process, e)
                         : lastInState(ServerState.STARTING, "process " + process.pid() + " is not listening yet");
             case UNREACHABLE -> lastInState(ServerState.HUNG, e.message());
             case TIMEOUT -> handleTimeout(process);
             case CONNECTION_LOST, LOGIN_REJECTED, REJECTED -> lastInState(null, e.message());
         };
+    }
+
+    /**
+     * A shutdown acknowledges commits whose replicas have left, so no failover may seal the replicas while the server
+     * has a connection. Without one, the rest of the shutdown concerns nobody.
+     */
+    private Observation handleShutdown(WatchedProcess process, ProbeException e) {
+        ShutdownStage shutdown = probe.checkShutdown(Objects.requireNonNull(server));
+        String exitReason = process.exitReason();
+        if (exitReason != null) {
+            return exited(exitReason, null);
+        }
+        long now = nanoClock.getAsLong();
+        closingSinceNanos = shutdown == ShutdownStage.CLOSING ? Math.min(closingSinceNanos, now) : Long.MAX_VALUE;
+        closed = shutdown == ShutdownStage.CLOSED;
+        return switch (shutdown) {
+            case LISTENING -> lastInState(ServerState.INACCESSIBLE, e.message());
+            case UNKNOWN -> lastInState(ServerState.STOPPING, e.message());
+            case CLOSING ->
+                now - closingSinceNanos < MAX_CLOSING_NANOS
+                        ? lastInState(ServerState.STOPPING, e.message())
+                        : lastInState(ServerState.HUNG, "its shutdown does not close its connections");
+            case CLOSED -> closedByShutdown();
+        };
+    }
+
+    private Observation closedByShutdown() {
+        return lastInState(ServerState.DEAD, "it is shutting down").withCause(StateCause.SHUTDOWN);
     }
 
     private Observation handleTimeout(WatchedProcess process) {
@@ -289,6 +328,8 @@ public final class ServerMonitor<S> {
         server = newServer;
         last = null;
         hasResponded = false;
+        closingSinceNanos = Long.MAX_VALUE;
+        closed = false;
         writability.reset();
     }
 
@@ -357,13 +398,13 @@ public final class ServerMonitor<S> {
     }
 
     /**
-     * The latest observation if it shows this instance as running or rejecting clients; otherwise null. A command
+     * The latest observation if it shows this instance as accepting commands; otherwise null. A command
      * cannot determine that state itself.
      */
     public @Nullable Observation lastRunning(String instance) {
         Observation previous = last;
         return previous != null
-                        && (previous.state() == ServerState.RUNNING || previous.state() == ServerState.REJECTING)
+                        && previous.state().acceptsCommands()
                         && previous.instance().equals(instance)
                 ? previous
                 : null;

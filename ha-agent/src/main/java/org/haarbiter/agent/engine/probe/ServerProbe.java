@@ -34,6 +34,14 @@ public interface ServerProbe<S> {
     /** Closes the connection and discards the outstanding request, if any. */
     void disconnect();
 
+    /**
+     * Called at each probe while a server that has responded refuses connections, until the result is
+     * {@link ShutdownStage#CLOSED}. May disconnect its clients, or kill it.
+     */
+    default ShutdownStage checkShutdown(S server) {
+        return ShutdownStage.UNKNOWN;
+    }
+
     /** Triggers an immediate process check, so that an exit is reported without delay. */
     void recheckProcess();
 

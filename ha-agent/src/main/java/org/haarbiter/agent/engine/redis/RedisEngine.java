@@ -32,7 +32,6 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.ConnectivityFailure;
 import org.haarbiter.common.model.report.ResourceUsage;
-import org.haarbiter.common.model.report.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -186,8 +185,7 @@ public final class RedisEngine implements Engine {
     @Override
     public Observation observe(Duration timeout) {
         Observation observation = probe.monitor().observe(deadline(timeout));
-        housekeeper.setResponding(
-                observation.state() == ServerState.RUNNING || observation.state() == ServerState.REJECTING);
+        housekeeper.setResponding(observation.state().acceptsCommands());
         connections.changeLog().writeDue();
         return withRebuildState(observation);
     }

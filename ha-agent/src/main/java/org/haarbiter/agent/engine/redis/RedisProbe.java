@@ -206,7 +206,7 @@ final class RedisProbe extends RedisServerProbe {
             state = disk.state(info.primary());
             detail = disk.detail();
         } else if (rejection != null) {
-            state = ServerState.REJECTING;
+            state = ServerState.BLOCKED;
             detail = rejection;
         }
         String position = info.position();
@@ -215,7 +215,7 @@ final class RedisProbe extends RedisServerProbe {
         int maxLagSeconds = config == null || config.maxLagSeconds() == 0
                 ? LiveSettings.DEFAULT_MAX_LAG_SECONDS
                 : config.maxLagSeconds();
-        return new Observation(
+        Observation observation = new Observation(
                 new ServerStatus(
                                 state,
                                 detail,
@@ -269,6 +269,9 @@ final class RedisProbe extends RedisServerProbe {
                 "",
                 0,
                 ReplicationThreads.NONE);
+        String limitMessage = rejectedConnections.message(
+                info.clients().connected(), info.clients().max());
+        return limitMessage == null ? observation : observation.atConnectionLimit(limitMessage);
     }
 
     /** True if a failed snapshot would make this server reject writes as a primary. */
@@ -285,12 +288,10 @@ final class RedisProbe extends RedisServerProbe {
         return latestInfo;
     }
 
-    /** Why the server rejects clients or writes; null if it does not. */
+    /** Why the server rejects writes; null if it does not. */
     private @Nullable String rejectionReason(ServerInfo info, @Nullable LiveSettings config) {
-        String maxClientsMessage = rejectedConnections.message(
-                info.clients().connected(), info.clients().max());
-        if (maxClientsMessage != null || !info.primary()) {
-            return maxClientsMessage;
+        if (!info.primary()) {
+            return null;
         }
         if (stopsOnFailedSnapshot(info, config)) {
             return "the server rejects writes (MISCONF): the last snapshot failed; see its log (disk full or"

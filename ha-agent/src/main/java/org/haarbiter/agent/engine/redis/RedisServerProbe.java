@@ -133,7 +133,7 @@ abstract class RedisServerProbe implements ServerProbe<RedisProcess> {
 
     private static ProbeException atConnectionLimit(String error) {
         return ProbeException.loginRejected(
-                ServerState.REJECTING, "even the agent cannot connect (" + error + "): raise maxclients");
+                ServerState.INACCESSIBLE, "even the agent cannot connect (" + error + "): raise maxclients");
     }
 
     private void login(RedisConnection connection, long deadlineNanos) throws ProbeException {
@@ -279,7 +279,7 @@ abstract class RedisServerProbe implements ServerProbe<RedisProcess> {
             case REJECTED ->
                 e.hasCode("BUSY")
                         ? ProbeException.rejected(
-                                ServerState.REJECTING, "the server is busy with a script (" + message + ")")
+                                ServerState.BLOCKED, "the server is busy with a script (" + message + ")")
                         : ProbeException.rejected(
                                 ServerState.UNKNOWN,
                                 AclRequirements.rejectionProblem(

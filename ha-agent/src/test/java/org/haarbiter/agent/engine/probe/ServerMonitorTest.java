@@ -83,6 +83,7 @@ class ServerMonitorTest {
         private int requests;
 
         private boolean maySleep;
+        private ShutdownStage shutdown = ShutdownStage.UNKNOWN;
         private long nowNanos;
         private final ServerMonitor<FakeProcess> timedMonitor =
                 new ServerMonitor<>(new HostPort("db", 1), this, 1_500, 10_000, 6_000, () -> nowNanos);
@@ -112,6 +113,11 @@ class ServerMonitorTest {
             nowNanos += millis * 1_000_000;
             failure = ProbeException.timeout("late");
             return timedMonitor.observe(nowNanos);
+        }
+
+        @Override
+        public ShutdownStage checkShutdown(FakeProcess server) {
+            return shutdown;
         }
 
         @Override
@@ -253,12 +259,41 @@ class ServerMonitorTest {
     }
 
     @Test
-    void lastRunningIncludesRejectingButNotHungServer() {
+    void shutdownCountsAsExitOnceNoConnectionIsLeft() {
         server.probe(null);
-        server.probe(ProbeException.notListening("no port"));
+        server.shutdown = ShutdownStage.CLOSING;
+        assertThat(server.probe(ProbeException.notListening("no port")).state()).isEqualTo(ServerState.STOPPING);
+        server.shutdown = ShutdownStage.CLOSED;
+        assertThat(server.probe(ProbeException.notListening("no port")).state()).isEqualTo(ServerState.DEAD);
+
+        // The process is still there, and a next server's socket may already accept connections.
+        Observation later = server.probe(ProbeException.unreachable("the listen queue is full"));
+        assertThat(later.state()).isEqualTo(ServerState.DEAD);
+        assertThat(later.server().cause()).isEqualTo(StateCause.SHUTDOWN);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"CLOSING, HUNG", "UNKNOWN, STOPPING", "LISTENING, INACCESSIBLE"})
+    void onlyProvenShutdownEndsAsHang(ShutdownStage stage, ServerState expected) {
+        server.timedMonitor.attach(server.process);
+        server.probe(null);
+        server.timedMonitor.observe(0);
+        server.shutdown = stage;
+        server.failure = ProbeException.notListening("no port");
+        assertThat(server.timedMonitor.observe(0).state()).isNotEqualTo(ServerState.HUNG);
+
+        server.nowNanos += 30_000_000_000L;
+
+        assertThat(server.timedMonitor.observe(0).state()).isEqualTo(expected);
+    }
+
+    @Test
+    void lastRunningIncludesBlockedButNotHungServer() {
+        server.probe(null);
+        server.probe(ProbeException.rejected(ServerState.BLOCKED, "busy with a script"));
         assertThat(server.monitor.lastRunning("run 1"))
                 .extracting(Observation::state)
-                .isEqualTo(ServerState.REJECTING);
+                .isEqualTo(ServerState.BLOCKED);
         server.probe(ProbeException.unreachable("no route"));
         assertThat(server.monitor.lastRunning("run 1")).isNull();
     }

@@ -12,7 +12,8 @@ package org.haarbiter.common.model.report;
  *     Replicas may already have received and acknowledged them. Empty for MariaDB, whose position includes such
  *     commits, and for engines whose commits do not wait
  * @param cancelledUpTo a position that contains every commit that the server has completed without the required acks,
- *     as MariaDB does when a client cancels one; empty if there is none. It is reported until the server is a replica
+ *     as MariaDB does when a client cancels one, and both SQL engines may in a shutdown; empty if there is none. It is
+ *     reported until the server is a replica
  * @param unackedUpTo for a MariaDB primary that has required acks, a position that contains every commit that it has
  *     completed without one; empty if unknown. It may include commits that were still waiting. After a restart it is
  *     reported only if the server has all the others, so no client saw the part succeed that the server now lacks
@@ -37,6 +38,12 @@ public record AckStatus(
     /** True if commits are known to wait for fewer acks than this. */
     public boolean requiresFewerThan(int acks) {
         return requiredAcks >= 0 && requiredAcks < acks;
+    }
+
+    /** A copy with this {@link #cancelledUpTo}. */
+    public AckStatus withCancelledUpTo(String position) {
+        return new AckStatus(
+                syncReplicas, requiredAcks, waitingMillis, waitingCommits, position, unackedUpTo, replicas);
     }
 
     /** A copy with these waiting commits. */

@@ -15,5 +15,7 @@ public enum StateCause {
     /**
      * The process exited during a fence, which kills a server that responds too late. That is no evidence of a crash.
      */
-    FENCE
+    FENCE,
+    /** The process has closed all its sockets, and is finishing its shutdown. That takes minutes with a large cache. */
+    SHUTDOWN
 }

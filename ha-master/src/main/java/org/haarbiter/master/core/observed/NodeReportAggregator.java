@@ -174,8 +174,8 @@ public final class NodeReportAggregator {
     public boolean isActive(long sinceNanos) {
         return nodes.values().stream()
                 .anyMatch(nodeState -> nodeState.arrivedNanos() >= sinceNanos
-                        && (nodeState.state() == ServerState.RUNNING
-                                || nodeState.state() == ServerState.REJECTING
+                        && (nodeState.state().acceptsCommands()
+                                || nodeState.state() == ServerState.STOPPING
                                 || nodeState.state() == ServerState.UNKNOWN
                                 || (nodeState.isUnsupervised() && !fullyStopped)));
     }

@@ -10,6 +10,7 @@ import org.haarbiter.common.model.report.DataContents;
 import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.report.ShardStatus;
+import org.haarbiter.common.model.report.StateCause;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.jspecify.annotations.Nullable;
@@ -67,6 +68,13 @@ public record ReceivedReport(
         Position shared = fork.intersect(primary.received);
         Position extra = received.minus(shared);
         return extra.isEmpty() ? applied.conflictsWith(shared) : extra;
+    }
+
+    /** Tells an operator why this member is {@link ServerState#DEAD}. */
+    public String describeExit() {
+        return report.server().cause() == StateCause.SHUTDOWN
+                ? report.member() + " is shutting down, and has closed all its connections"
+                : "the process of " + report.member() + " has exited: " + report.detail();
     }
 
     /** Tells an operator that this member has these transactions, and the other does not. */

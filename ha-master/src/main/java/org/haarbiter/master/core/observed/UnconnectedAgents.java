@@ -24,7 +24,7 @@ public final class UnconnectedAgents {
     private final TreeMap<String, Long> lockedOutNanos = new TreeMap<>();
 
     public void recordHeartbeat(Heartbeat heartbeat, long arrivedNanos) {
-        if (heartbeat.report().protocol().streamed() && heartbeat.report().state() == ServerState.REJECTING) {
+        if (heartbeat.report().protocol().streamed() && heartbeat.report().state() == ServerState.INACCESSIBLE) {
             lockedOutNanos.put(heartbeat.report().member(), arrivedNanos);
         }
         heartbeats.put(

@@ -24,11 +24,7 @@ final class PrimaryFailureRules {
         if (primary == null || !snapshot.isFresh(group.primary()) || !snapshot.primaryExited()) {
             return new Skip("the process of " + group.primary() + " is not known to have exited");
         }
-        return FailoverInitiator.startIfReady(
-                snapshot,
-                Trigger.PRIMARY_DEAD,
-                "the process of " + group.primary() + " has exited: "
-                        + primary.report().detail());
+        return FailoverInitiator.startIfReady(snapshot, Trigger.PRIMARY_DEAD, primary.describeExit());
     }
 
     /** {@link Rule#PRIMARY_RESTARTED}. */

@@ -102,7 +102,7 @@ abstract class ElasticsearchContract {
 
                 putSettings(node, "\"cluster.routing.allocation.enable\":\"none\"");
                 putSettings(node, "\"cluster.blocks.read_only_allow_delete\":true");
-                assertThat(await(engine, obs -> obs.state() == ServerState.REJECTING)
+                assertThat(await(engine, obs -> obs.state() == ServerState.BLOCKED)
                                 .detail())
                         .contains("cluster read-only / allow delete", "null for cluster.blocks.read_only_allow_delete");
                 Observation observation =

@@ -402,7 +402,7 @@ abstract class EngineContract<S extends DatabaseServer> {
 
     @Test
     @Tag("gate")
-    void serverAtConnectionLimitIsRejecting() throws Exception {
+    void serverAtConnectionLimitKeepsRunning() throws Exception {
         startNodes(1);
         EngineNode<S> node = nodes.get(0);
         node.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
@@ -415,17 +415,20 @@ abstract class EngineContract<S extends DatabaseServer> {
                         }
                     })
                     .isInstanceOf(ClientException.class);
-            Observation full = node.await("state REJECTING", obs -> {
+            Observation full = node.await("the connection limit", obs -> {
                 // The agent's own sessions come and go, so take any slot that they free.
                 connectOneMore(node, clients);
-                return obs.state() == ServerState.REJECTING;
+                return obs.state() == ServerState.RUNNING && isAtConnectionLimit(obs);
             });
-            assertThat(full.detail()).contains(connectionsSetting() + " is 20");
+            assertThat(full.checks().rejectsReads()).isTrue();
+            assertThat(full.priority()).isEqualTo(Observation.LAST_PRIORITY);
             // An agent that starts now reports the limit too, whether or not it gets a connection.
             try (EngineNode<S> newAgent = newNode(node.server, TestAccount.AGENT.password())) {
-                newAgent.await("state REJECTING due to the connection limit", obs -> {
+                newAgent.await("the connection limit", obs -> {
                     connectOneMore(node, clients);
-                    return obs.state() == ServerState.REJECTING && obs.detail().contains(connectionsSetting());
+                    return isAtConnectionLimit(obs)
+                            || (obs.state() == ServerState.INACCESSIBLE
+                                    && obs.detail().contains(connectionsSetting()));
                 });
             }
         } finally {
@@ -433,7 +436,13 @@ abstract class EngineContract<S extends DatabaseServer> {
                 client.close();
             }
         }
-        node.awaitState(ServerState.RUNNING);
+        node.await("free connections", obs -> obs.state() == ServerState.RUNNING && !isAtConnectionLimit(obs));
+    }
+
+    final boolean isAtConnectionLimit(Observation observation) {
+        return observation.problems().stream()
+                .anyMatch(problem -> problem.code() == ProblemCode.SERVER_REJECTS_CLIENTS
+                        && problem.message().contains(connectionsSetting()));
     }
 
     abstract void limitConnections(S server, int limit) throws Exception;

@@ -385,7 +385,8 @@ abstract class MariadbContract extends SqlContract {
 
         startOnSocket(primary, "SHUTDOWN");
 
-        assertThat(primary.awaitState(ServerState.DEAD).detail()).contains("its shutdown waits for commits");
+        assertThat(primary.awaitState(ServerState.DEAD).detail())
+                .contains("it is shutting down while its commits wait");
         assertThat(succeeded).isEmpty();
     }
 

@@ -412,7 +412,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         assertThat(node.probe().writable()).isTrue();
         try (AutoCloseable script = runBusyScript(node.server, 30_000, true)) {
             assertThat(script).isNotNull();
-            Observation busy = node.awaitState(ServerState.REJECTING);
+            Observation busy = node.awaitState(ServerState.BLOCKED);
             assertThat(busy.detail()).contains("busy with a script");
             assertThat(busy.writable()).isTrue();
             long start = System.nanoTime();
@@ -446,7 +446,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         node.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
         try (AutoCloseable script = runBusyScript(node.server, 30_000, false)) {
             assertThat(script).isNotNull();
-            node.awaitState(ServerState.REJECTING);
+            node.awaitState(ServerState.BLOCKED);
             long start = System.nanoTime();
             node.engine.fence(EngineNode.TIMEOUT);
             printDuration("fence of a server that is busy with a script", start, System.nanoTime());

@@ -573,7 +573,8 @@ class RedisEngineIT extends RedisContract {
             nodes.add(newNode(
                     server,
                     new RedisEngine(settings(server, address, TestAccount.AGENT.password(), server.socket(), tls))));
-            assertThat(nodes.get(0).awaitState(ServerState.REJECTING).detail()).contains("raise maxclients");
+            assertThat(nodes.get(0).awaitState(ServerState.INACCESSIBLE).detail())
+                    .contains("raise maxclients");
             onlyClient.configSet("maxclients", "100");
         }
         nodes.get(0).awaitState(ServerState.RUNNING);
@@ -676,7 +677,7 @@ class RedisEngineIT extends RedisContract {
         try (Jedis root = node.server.connect(TestAccount.ROOT)) {
             root.bgsave();
         }
-        assertThat(node.awaitState(ServerState.REJECTING).detail()).contains("MISCONF");
+        assertThat(node.awaitState(ServerState.BLOCKED).detail()).contains("MISCONF");
         assertThatThrownBy(() -> node.write(2)).hasMessageContaining("MISCONF");
     }
 

@@ -66,6 +66,7 @@ import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.ConfigSnapshot;
 import org.haarbiter.common.model.report.ServerState;
+import org.haarbiter.common.model.report.StateCause;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsDirectory;
@@ -1467,32 +1468,115 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         replica.await("all acknowledged rows", obs -> rows(replica).containsAll(acknowledged));
     }
 
-    @Test
-    void waitingCommitsLeaveConnectionForReplica() throws Exception {
+    /** The clients keep arriving, so they would take any higher limit too. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void waitingCommitsLeaveConnectionsForReplicaAndAgent(boolean agentRestarts) throws Exception {
         startLosslessGroup(2);
-        EngineNode<SqlServer> primary = nodes.get(0);
+        SqlServer server = nodes.get(0).server;
         EngineNode<SqlServer> replica = nodes.get(1);
-        replica.server.kill9();
-        replica.server.awaitExit(EngineNode.TIMEOUT);
-        primary.await("no sync replica", obs -> obs.syncReplicas() == 0);
+        replica.engine.seal(EngineNode.TIMEOUT);
+        nodes.get(0).await("no sync replica", obs -> obs.syncReplicas() == 0);
+        server.executeAsRoot("SET GLOBAL init_connect='SET @a=1'");
         int limit = 24;
-        limitConnections(primary.server, limit);
+        limitConnections(server, limit);
         List<CompletableFuture<Void>> writes = new ArrayList<>();
-        ExecutorService clients = Executors.newFixedThreadPool(2 * limit);
+        ExecutorService clients = Executors.newFixedThreadPool(4 * limit);
+        EngineNode<SqlServer> first = nodes.get(0);
         try {
-            for (long id = 1; id <= 2L * limit; id++) {
+            for (long id = 1; id <= 4L * limit; id++) {
                 long row = id;
-                writes.add(CompletableFuture.runAsync(() -> writeWithRetries(primary, row), clients));
+                writes.add(CompletableFuture.runAsync(() -> insertWithRetries(first, row), clients));
             }
-            primary.awaitState(ServerState.REJECTING);
-            awaitProblem(primary, ProblemCode.MAX_CONNECTIONS_RAISED, "max_connections");
-            replica.server.restart();
-            replica.awaitState(ServerState.RUNNING);
-            replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+            awaitProblem(first, ProblemCode.MAX_CONNECTIONS_RAISED, "max_connections");
+            if (agentRestarts) {
+                first.close();
+                nodes.set(0, newNode(server, TestAccount.AGENT.password()));
+            }
+            EngineNode<SqlServer> primary = nodes.get(0);
+            primary.await("a full server", obs -> obs.state() == ServerState.RUNNING && isAtConnectionLimit(obs));
+
+            replica.engine.follow(new FollowRequest(server.address(), true), EngineNode.TIMEOUT);
+
+            primary.await("the replica", obs -> obs.syncReplicas() == 1);
             primary.await("every write", obs -> writes.stream().allMatch(CompletableFuture::isDone));
-            primary.await("the original max_connections", obs -> !hasProblem(obs, ProblemCode.MAX_CONNECTIONS_RAISED));
+            primary.await("the end of the reserve", obs -> !hasProblem(obs, ProblemCode.MAX_CONNECTIONS_RAISED));
+            assertThat(server.queryAsRoot("SELECT CONCAT(@@max_connections, ' ', @@init_connect)"))
+                    .isEqualTo(limit + " SET @a=1");
         } finally {
             clients.shutdownNow();
+        }
+    }
+
+    private static void insertWithRetries(EngineNode<SqlServer> node, long id) {
+        while (!Thread.currentThread().isInterrupted()) {
+            try (Connection client = DriverManager.getConnection(node.server.url(TestAccount.APPLICATION));
+                    Statement statement = client.createStatement()) {
+                statement.execute("INSERT IGNORE INTO app.writes (id) VALUES (" + id + ")");
+                return;
+            } catch (SQLException e) {
+                LockSupport.parkNanos(500_000_000);
+            }
+        }
+    }
+
+    /** The FIFO holds the shutdown up after the server has closed its connections, as a large buffer pool does. */
+    @Test
+    void shutdownCountsAsExitBeforeProcessEnds() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        Path dump = primary.server.dataDir().resolve("ib_buffer_pool.incomplete");
+        assertThat(new ProcessBuilder("mkfifo", "-m", "666", dump.toString())
+                        .start()
+                        .waitFor())
+                .isZero();
+        try (ClientFactory.Client idle = primary.connect()) {
+            idle.write(1, true);
+            primary.probe();
+
+            primary.server.terminate();
+
+            Observation stopped = primary.awaitState(ServerState.DEAD);
+            assertThat(stopped.server().cause()).isEqualTo(StateCause.SHUTDOWN);
+            assertThat(stopped.ackStatus().cancelledUpTo()).isEmpty();
+            assertThatThrownBy(() -> idle.write(2, true)).isInstanceOf(ClientException.class);
+            assertThat(primary.exits).isEmpty();
+        }
+    }
+
+    /** The replica is either still connected, as in a partition, or gone. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shutdownReportsEveryCommitThatItAcknowledges(boolean replicaConnected) throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        if (replicaConnected) {
+            nodes.get(1).server.freeze();
+        } else {
+            nodes.get(1).engine.seal(EngineNode.TIMEOUT);
+            primary.await("no sync replica", obs -> obs.syncReplicas() == 0);
+        }
+        try (ConcurrentWriters<SqlServer> writers = new ConcurrentWriters<>(primary, 4, 1)) {
+            Observation stalled = primary.await("waiting commits", obs -> obs.waitingMillis() > 0);
+
+            primary.server.terminate();
+
+            String cancelled = primary.awaitState(ServerState.DEAD).ackStatus().cancelledUpTo();
+            primary.server.awaitExit(EngineNode.TIMEOUT);
+            if (cancelled.isEmpty()) {
+                assertThat(writers.acknowledged).isEmpty();
+                return;
+            }
+            ReplicationProtocol protocol = primary.engine.capabilities().protocol();
+            assertThat(protocol.parse(cancelled)
+                            .covers(protocol.parse(stalled.ackStatus().waitingCommits())))
+                    .isTrue();
+            primary.close();
+            primary.server.restart();
+            nodes.set(0, newNode(primary.server, TestAccount.AGENT.password()));
+            assertThat(nodes.get(0).awaitState(ServerState.RUNNING).ackStatus().cancelledUpTo())
+                    .isEqualTo(cancelled);
+            assertThat(rows(nodes.get(0))).containsAll(writers.acknowledged.keySet());
         }
     }
 

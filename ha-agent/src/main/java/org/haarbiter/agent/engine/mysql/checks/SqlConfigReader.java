@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.TreeMap;
 import org.haarbiter.agent.engine.mysql.client.MariadbOfflineMode;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.workarounds.ConnectionReserve;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.report.ConfigSnapshot;
@@ -114,7 +115,9 @@ public final class SqlConfigReader {
         for (int i = 0; i < variables.size(); i++) {
             settings.put(variables.text(i, 0), variables.text(i, 1));
         }
-        settings.computeIfPresent("init_connect", (name, value) -> MariadbOfflineMode.configuredPart(value));
+        settings.computeIfPresent(
+                "init_connect",
+                (name, value) -> ConnectionReserve.configuredPart(MariadbOfflineMode.configuredPart(value)));
         settings.put(ConfigSnapshot.TIME_ZONE, results.get(1).text(0, 0));
         settings.put(ConfigSnapshot.TIME_ZONE_NAMES, results.get(1).text(0, 1));
         QueryResult pluginRows = results.get(2);

@@ -30,7 +30,7 @@ public final class MysqlException extends Exception {
 
     public static final int MISSING_PRIVILEGE = 1227;
 
-    private static final int TOO_MANY_CONNECTIONS = 1040;
+    public static final int TOO_MANY_CONNECTIONS = 1040;
     private static final int TOO_MANY_USER_CONNECTIONS = 1203;
 
     /** The kinds of failure, each of which implies a different server state. */

@@ -111,6 +111,11 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
+    protected boolean onShutdownWithStalledCommits(Observation last) {
+        return waitingCommits.onShutdown(last);
+    }
+
+    @Override
     protected void afterProbe(Observation observation) {
         waitingCommits.afterProbe(observation);
         if (observation.writable()

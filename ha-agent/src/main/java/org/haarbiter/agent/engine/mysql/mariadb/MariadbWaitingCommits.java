@@ -16,7 +16,6 @@ import org.haarbiter.agent.engine.mysql.ServerStarter;
 import org.haarbiter.agent.engine.mysql.SqlComponents;
 import org.haarbiter.agent.engine.mysql.SqlHousekeeper;
 import org.haarbiter.agent.engine.mysql.SqlObserver;
-import org.haarbiter.agent.engine.mysql.SqlProbe;
 import org.haarbiter.agent.engine.mysql.StatusReader;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.FenceRunner;
@@ -29,13 +28,14 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.ResumableQuery;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+import org.haarbiter.agent.engine.mysql.replication.CancelledCommitTracker;
 import org.haarbiter.agent.engine.mysql.replication.ExternalChannel;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.engine.mysql.truncation.MariadbBinlogTail;
 import org.haarbiter.agent.engine.mysql.workarounds.AgentReplica;
 import org.haarbiter.agent.engine.mysql.workarounds.StallResolver;
 import org.haarbiter.agent.process.ServerProcess;
-import org.haarbiter.common.model.report.ServerState;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
@@ -62,19 +62,20 @@ import org.slf4j.LoggerFactory;
  *                          | position, or #remove or #keepForPromotion is impossible |             |
  * BlockedCloneResolver     | it has waited 5 s, and blocks the backup for a rebuild  | completes   | nothing
  * #disableOnReplica        | it is the applier's, on a former primary                | completes   | no client
- * #killIfNoAckCanCome      | a shutdown hangs, or the agent's own acks keep failing  | (3)         | nothing
+ * #killIfNoAckCanCome      | the agent's own acks keep failing                       | (3)         | nothing
+ * ShutdownGuard's kill     | a shutdown begins after KILL SOFT                       | (3)         | nothing
  * the fence's kill         | the server cannot be fenced in time                     | (3)         | nothing
  * a crash                  | at any time                                             | (3)         | nothing
  * SqlReleasePlan           | hactl release turns semi-sync off again                 | completes   | success
  * -------------------------+---- not by the agent; each can lose a write ------------+-------------+---------------
  * KILL QUERY or KILL       | a query timeout or an operator hits the waiting session | completes   | success (1)
  * semi-sync is turned off  | an operator changes its settings                        | completes   | success (2)
- * a shutdown               | the session has not had KILL SOFT                       | completes   | maybe success
+ * a shutdown               | the session has not had KILL SOFT                       | completes   | maybe success (4)
  * </pre>
  *
  * <p>(1) {@code StalledCommitGuard} forestalls that with {@code KILL SOFT}, and {@link CancelledCommitTracker} reports
  * the commits that get past it. (2) {@link MariadbStatusReader} then reports that no acks are required. (3) Crash
- * recovery completes the commit, or rolls it back.
+ * recovery completes the commit, or rolls it back. (4) {@link #onShutdown} reports the commit as cancelled.
  *
  * <p>These do not end a wait: the loss of all replicas, a reset of the client's connection, {@code max_statement_time},
  * {@code KILL SOFT}, and a fence that does not kill the server. {@code KILL SOFT} only closes the connection.
@@ -88,7 +89,6 @@ final class MariadbWaitingCommits {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbWaitingCommits.class);
 
     private static final Duration SESSION_END_WAIT = Duration.ofSeconds(2);
-    private static final long STALLED_SHUTDOWN_NANOS = 5_000_000_000L;
     private static final Duration SESSION_POLL_INTERVAL = Duration.ofMillis(50);
     private static final Duration APPLIER_POLL_INTERVAL = Duration.ofMillis(20);
 
@@ -99,7 +99,6 @@ final class MariadbWaitingCommits {
     private final LocalServer local;
     private final CommandRunner commands;
     private final FenceRunner fences;
-    private final SqlProbe serverProbe;
     private final SqlObserver observer;
     private final SqlHousekeeper housekeeper;
     private final StallResolver stallResolver;
@@ -116,13 +115,13 @@ final class MariadbWaitingCommits {
         this.local = parts.local();
         this.commands = parts.commands();
         this.fences = parts.fences();
-        this.serverProbe = parts.serverProbe();
         this.observer = parts.observer();
         this.housekeeper = parts.housekeeper();
         this.stallResolver = parts.stallResolver();
         this.externalChannel = parts.externalChannel();
         this.starter = parts.starter();
-        this.cancelledCommits = new CancelledCommitTracker(settings.rebuild().stateDirectory());
+        this.cancelledCommits =
+                new CancelledCommitTracker(settings.rebuild().stateDirectory(), ReplicationProtocol.MARIADB);
         this.unackedCommits = new UnackedCommitTracker(settings.rebuild().stateDirectory());
     }
 
@@ -309,29 +308,34 @@ final class MariadbWaitingCommits {
     }
 
     /**
-     * Kills a server whose stalled commits would wait forever. After {@code KILL SOFT} only an ack ends their wait. A
-     * shutdown accepts none, and waits for every session without a limit ({@code close_connections} in
-     * {@code sql/mysqld.cc}). No client was told of these commits.
+     * Kills a server whose stalled commits would wait forever, because after {@code KILL SOFT} only an ack ends their
+     * wait. No client was told of these commits.
      */
     private void killIfNoAckCanCome(Observation observation) {
         AgentReplica agentReplica = stallResolver.agentReplica();
         ServerProcess server = local.monitor().server();
-        if (server == null || server.killProblem() != null) {
+        if (server == null || server.killProblem() != null || !observation.responded() || !agentReplica.hasFailed()) {
             return;
         }
         try {
-            if (observation.state() == ServerState.REJECTING
-                    && (offline || stallResolver.hasKilledWaiter())
-                    && serverProbe.notListeningNanos() >= STALLED_SHUTDOWN_NANOS) {
-                local.kill(server, "its shutdown waits for commits that can no longer get an ack");
-            } else if (observation.responded() && agentReplica.hasFailed()) {
-                agentReplica.onKilled();
-                starter.killForRestart(
-                        server, "its commits wait for an ack that the agent has repeatedly failed to send");
-            }
+            agentReplica.onKilled();
+            starter.killForRestart(server, "its commits wait for an ack that the agent has repeatedly failed to send");
         } catch (EngineException e) {
             LOG.warn("cannot kill the server, whose commits would wait forever: {}", e.getMessage());
         }
+    }
+
+    /**
+     * See {@code ShutdownGuard.StalledCommits}. A shutdown kills each session, but accepts no ack for one that has had
+     * {@code KILL SOFT}, and waits for it without a limit ({@code close_connections} in {@code sql/mysqld.cc}).
+     */
+    boolean onShutdown(Observation last) {
+        boolean stillWait = offline || stallResolver.hasKilledWaiter();
+        if (!stillWait && last.writable()) {
+            cancelledCommits.onShutdown(parse(last.received()));
+            unackedCommits.onUnackedCommit();
+        }
+        return stillWait;
     }
 
     // Offline mode, and the three ways out of it.

@@ -149,7 +149,12 @@ public final class MysqlEngine extends SqlEngine {
 
     @Override
     protected void afterProbe(Observation observation) {
-        waitingCommits.killIfDeadlocked(observation);
+        waitingCommits.afterProbe(observation);
+    }
+
+    @Override
+    protected boolean onShutdownWithStalledCommits(Observation last) {
+        return waitingCommits.onShutdown(last);
     }
 
     // Commands.
@@ -202,6 +207,7 @@ public final class MysqlEngine extends SqlEngine {
         Deadline deadline = Deadline.after(timeout);
         truncator.verify();
         replica.follow(request, deadline);
+        statusReader.cancelledCommits().clear();
     }
 
     // Errant transactions and rebuilds.

@@ -16,6 +16,7 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.SelectedRow;
 import org.haarbiter.agent.engine.mysql.relaylog.RelayLogSettings;
+import org.haarbiter.agent.engine.mysql.replication.CancelledCommitTracker;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.engine.mysql.workarounds.SemiSyncDriftDetector;
@@ -23,6 +24,7 @@ import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.MysqlGtidSet;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.time.Deadline;
 
 /** Reads MySQL's status, and keeps track of its semi-sync plugins, which determine the variables. Thread-safe. */
@@ -55,6 +57,7 @@ final class MysqlStatusReader implements StatusReader {
     private final CommandRunner commands;
     private final SemiSyncDriftDetector driftDetector;
     private final MysqlRelayLogRepair relayLogRepair;
+    private final CancelledCommitTracker cancelledCommits;
 
     private volatile SemiSyncPlugins plugins = SemiSyncPlugins.UNKNOWN;
 
@@ -62,6 +65,17 @@ final class MysqlStatusReader implements StatusReader {
         this.commands = parts.commands();
         this.driftDetector = parts.driftDetector();
         this.relayLogRepair = relayLogRepair;
+        this.cancelledCommits = new CancelledCommitTracker(
+                parts.local().settings().rebuild().stateDirectory(), ReplicationProtocol.MYSQL);
+    }
+
+    CancelledCommitTracker cancelledCommits() {
+        return cancelledCommits;
+    }
+
+    @Override
+    public String cancelledUpTo() {
+        return cancelledCommits.position();
     }
 
     @Override

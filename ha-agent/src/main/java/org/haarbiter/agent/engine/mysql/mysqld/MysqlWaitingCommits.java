@@ -40,17 +40,19 @@ import org.slf4j.LoggerFactory;
  * #removeIfBlocking       | an offline server is sealed, or follows another           | (1)        | nothing
  * #killIfDeadlocked, the  | it keeps the replicas from logging in;                    | (1)        | nothing
  *   fence's kill, a crash | the server cannot be fenced in time                       |            |
+ * ShutdownGuard's kill    | a shutdown begins while enough replicas are connected     | (1)        | nothing
  * ------------------------+---- not by the agent; each can lose a write --------------+------------+---------------
  * semi-sync is turned off | an operator changes its settings                          | completes  | success (2)
- * a shutdown              | the server has not been fenced first                      | completes  | maybe success
+ * a shutdown              | too few replicas are connected                            | completes  | success (3)
  * </pre>
  *
  * <p>(1) The process exits. Crash recovery completes the commit, unless {@code BinlogTruncator} has removed it from the
- * log. (2) {@link MysqlStatusReader} then reports that no acks are required.
+ * log. (2) {@link MysqlStatusReader} then reports that no acks are required. (3) {@link #onShutdown} reports the
+ * commit as cancelled.
  *
  * <p>These do not end a wait: the loss of all replicas, any kill of the session or its query, and offline mode.
  *
- * <p>{@link #killIfDeadlocked} is for the probe thread, and the rest for the command thread.
+ * <p>{@link #afterProbe} and {@link #onShutdown} are for the probe thread, and the rest for the command thread.
  */
 final class MysqlWaitingCommits {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlWaitingCommits.class);
@@ -168,11 +170,31 @@ final class MysqlWaitingCommits {
         }
     }
 
+    void afterProbe(Observation observation) {
+        if (observation.fullResponse()) {
+            statusReader.cancelledCommits().repair(() -> MysqlGtidSet.parse(observation.applied()));
+        }
+        statusReader.cancelledCommits().retryWrite();
+        killIfDeadlocked(observation);
+    }
+
+    /** See {@code ShutdownGuard.StalledCommits}. */
+    boolean onShutdown(Observation last) {
+        boolean stillWait = last.syncReplicas() >= last.requiredAcks();
+        if (!stillWait && last.writable()) {
+            statusReader
+                    .cancelledCommits()
+                    .onShutdown(MysqlGtidSet.parse(last.ackStatus().waitingCommits())
+                            .union(MysqlGtidSet.parse(last.applied())));
+        }
+        return stillWait;
+    }
+
     /**
      * Kills a deadlocked server. Reporting it as hung would not do: no failover may be possible, and a server that is
      * already fenced is not killed for that.
      */
-    void killIfDeadlocked(Observation observation) {
+    private void killIfDeadlocked(Observation observation) {
         if (observation.responded() && observer.isDeadlocked()) {
             try {
                 ServerProcess server = local.process();

@@ -99,8 +99,11 @@ public final class AgentReplica {
             }
             sendAck(position, connection, server, deadline);
         } catch (MysqlException e) {
-            rejected = position != null && e.kind() != MysqlException.Kind.TIMEOUT && !e.isTooManyConnections();
-            failures.incrementAndGet();
+            // A full server is no reason for a kill: ConnectionReserve makes room.
+            if (!e.isTooManyConnections()) {
+                rejected = position != null && e.kind() != MysqlException.Kind.TIMEOUT;
+                failures.incrementAndGet();
+            }
             throw e;
         }
     }

@@ -11,8 +11,6 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.process.ServerProcess;
-import org.haarbiter.common.model.Problem;
-import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
@@ -20,14 +18,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Resolves two conditions that block all writes on an otherwise healthy primary:
- *
- * <ul>
- *   <li>Commits that wait for acks exhaust {@code max_connections}, so that no replica can connect. The limit is raised
- *       until replicas have connected.
- *   <li>A replica was promoted while a session held a lock on it, such as a backup's {@code FLUSH TABLES WITH READ
- *       LOCK}. If no write succeeds after a promotion, the sessions that predate it are killed.
- * </ul>
+ * Disconnects clients that block writes. A replica may be promoted while a session holds a lock on it, such as a
+ * backup's {@code FLUSH TABLES WITH READ LOCK}. If no write succeeds after a promotion, the sessions that predate it
+ * are killed.
  *
  * <p>{@link #onPromoted}, {@link #disconnectAll} and {@link #disconnectApplications} are thread-safe; the rest is
  * confined to the probe thread.
@@ -35,7 +28,6 @@ import org.slf4j.LoggerFactory;
 public final class BlockedWriteResolver {
     private static final Logger LOG = LoggerFactory.getLogger(BlockedWriteResolver.class);
     private static final long POLL_NANOS = 1_000_000_000;
-    private static final int MIN_EXTRA_CONNECTIONS = 5;
 
     /** The maximum number of sessions killed at once; the next probe kills the rest. */
     static final int MAX_KILL_BATCH = 1_000;
@@ -68,9 +60,6 @@ public final class BlockedWriteResolver {
     /** The id of the newest connection soon after the promotion; 0 while it is unknown. */
     private long newestConnectionId;
 
-    /** The configured {@code max_connections}; 0 unless the limit is raised. */
-    private long configuredLimit;
-
     /**
      * Creates the resolver for one server.
      *
@@ -87,19 +76,7 @@ public final class BlockedWriteResolver {
         promotions.incrementAndGet();
     }
 
-    /** The problem of the raised connection limit; null if the limit isn't raised. */
-    @Nullable
-    Problem problem(ReplicaStatus status) {
-        return configuredLimit == 0
-                ? null
-                : Problem.warning(
-                        ProblemCode.MAX_CONNECTIONS_RAISED,
-                        "The agent has temporarily raised max_connections to "
-                                + status.connections().limit() + ", because waiting clients left no room for replicas.",
-                        "Configure a max_connections above " + configuredLimit + ".");
-    }
-
-    /** Checks a writable server for both conditions and resolves them. */
+    /** Checks a writable server for such a lock. */
     void check(
             ReconnectingMysqlConnection connection,
             ServerProcess server,
@@ -107,7 +84,6 @@ public final class BlockedWriteResolver {
             ReplicaStatus status,
             Deadline deadline)
             throws MysqlException {
-        adjustMaxConnections(connection, server, status, deadline);
         if (trackedPromotion != promotions.get()) {
             trackedPromotion = promotions.get();
             awaitingFirstWrite = true;
@@ -118,35 +94,6 @@ public final class BlockedWriteResolver {
         // Delayed, because masters and clients are waiting for the result of the first probe.
         if (awaitingFirstWrite && System.nanoTime() - promotedNanos >= POLL_NANOS / 2) {
             unblockFirstWrite(connection, server, applied, status, deadline);
-        }
-    }
-
-    private void adjustMaxConnections(
-            ReconnectingMysqlConnection connection, ServerProcess server, ReplicaStatus status, Deadline deadline)
-            throws MysqlException {
-        boolean missingReplicas =
-                status.semiSync().syncReplicas() < status.semiSync().requiredAcks();
-        long limit = status.connections().limit();
-        if (missingReplicas
-                && status.connections().open() >= limit
-                && (configuredLimit == 0 || limit < 2 * configuredLimit)) {
-            long baseLimit = configuredLimit == 0 ? limit : configuredLimit;
-            // The configuration drift check of replicas tolerates up to twice the limit.
-            long raisedLimit = Math.min(
-                    limit + Math.max(MIN_EXTRA_CONNECTIONS, baseLimit / 10),
-                    Math.max(2 * baseLimit, baseLimit + MIN_EXTRA_CONNECTIONS));
-            LOG.warn(
-                    "waiting clients leave no connections for replicas: raising max_connections to {} from {}",
-                    raisedLimit,
-                    limit);
-            connection.run(server, "SET GLOBAL max_connections=" + raisedLimit, deadline);
-            configuredLimit = baseLimit;
-        } else if (configuredLimit > 0
-                && !missingReplicas
-                && status.connections().open() * 10 < configuredLimit * 9) {
-            LOG.info("restoring max_connections to {}", configuredLimit);
-            connection.run(server, "SET GLOBAL max_connections=" + configuredLimit, deadline);
-            configuredLimit = 0;
         }
     }
 

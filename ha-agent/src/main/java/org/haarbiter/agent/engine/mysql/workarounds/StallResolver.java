@@ -124,7 +124,6 @@ public final class StallResolver implements AutoCloseable {
             dumpThreadKiller.check(connection, server, status, deadline);
         }
         lockDetector.check(connection, server, applied, status.semiSync().waitingCommits() > 0, deadline);
-        ProblemCollector.addIfAny(problems, writeResolver.problem(status));
         ProblemCollector.addIfAny(problems, lockDetector.problem());
         if (dumpThreadResolver != null && local.isAdopted()) {
             dumpThreadResolver.check(connection, server, status, deadline);

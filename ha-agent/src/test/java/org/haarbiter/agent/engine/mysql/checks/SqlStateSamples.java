@@ -16,16 +16,17 @@ import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
-import org.haarbiter.agent.engine.mysql.mariadb.CancelledCommitTracker;
 import org.haarbiter.agent.engine.mysql.mariadb.PrivilegedWriteGuard;
 import org.haarbiter.agent.engine.mysql.mariadb.ServerIdReplacer;
 import org.haarbiter.agent.engine.mysql.mariadb.UnackedCommitTracker;
+import org.haarbiter.agent.engine.mysql.replication.CancelledCommitTracker;
 import org.haarbiter.agent.engine.probe.ServerProbe;
 import org.haarbiter.agent.formats.StateSample;
 import org.haarbiter.agent.formats.StateSample.Growth;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.common.model.position.MariadbGtidSet;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.time.Deadline;
 
 /** The files of the SQL engines' checks and workarounds. */
@@ -54,9 +55,10 @@ public final class SqlStateSamples {
                 new StateSample(
                         "cancelled-commits",
                         Growth.KEYS,
-                        directory -> new CancelledCommitTracker(directory)
+                        directory -> new CancelledCommitTracker(directory, ReplicationProtocol.MARIADB)
                                 .update(1, () -> MariadbGtidSet.parse("0-11-500"), true, true),
-                        directory -> assertThat(new CancelledCommitTracker(directory).position())
+                        directory -> assertThat(
+                                        new CancelledCommitTracker(directory, ReplicationProtocol.MARIADB).position())
                                 .isEqualTo("0-11-500")),
                 new StateSample(
                         "unacked-commits",

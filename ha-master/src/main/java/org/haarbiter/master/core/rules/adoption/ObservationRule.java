@@ -57,8 +57,7 @@ public final class ObservationRule {
             return null;
         }
         if (snapshot.isInState(ServerState.DEAD, member)) {
-            return "the process of " + member + " has exited: "
-                    + primary.report().detail();
+            return primary.describeExit();
         }
         if (snapshot.isInState(ServerState.HUNG, member)) {
             return member + " is hung: " + primary.report().detail();

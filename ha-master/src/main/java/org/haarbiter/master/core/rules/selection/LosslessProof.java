@@ -68,8 +68,8 @@ public final class LosslessProof {
 
     /**
      * A member that does not count as a replica, yet has or had more of the primary's own writes than each of these
-     * positions; null if there is none. It may have replicated under an outdated goal, for too short a time to be noticed
-     * by {@link UnmanagedAcksRule}.
+     * positions; null if there is none. It may have replicated under an outdated goal, for too short a time to be
+     * noticed by {@link UnmanagedAcksRule}.
      */
     static @Nullable String outOfSyncAndAhead(GroupSnapshot snapshot, List<Position> sealed) {
         Group group = snapshot.adopted();

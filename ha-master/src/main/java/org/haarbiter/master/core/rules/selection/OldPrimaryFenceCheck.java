@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.rules.selection;
 
+import org.haarbiter.common.model.report.StateCause;
 import org.haarbiter.common.model.report.WatchdogStatus;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
@@ -75,7 +76,9 @@ final class OldPrimaryFenceCheck {
         ReceivedReport primaryReport = snapshot.reportOf(primary);
         boolean notClone = primaryReport == null || !primaryReport.mayBeClone(group);
         if (notClone && snapshot.primaryExited()) {
-            return "the process of " + primary + " has exited";
+            return primaryReport != null && primaryReport.report().server().cause() == StateCause.SHUTDOWN
+                    ? primary + " is shutting down"
+                    : "the process of " + primary + " has exited";
         }
         if (notClone && primaryReport != null && primaryReport.isFenced(group.epoch())) {
             return primary + " is fenced";

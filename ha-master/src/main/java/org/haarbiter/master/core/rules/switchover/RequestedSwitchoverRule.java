@@ -3,7 +3,6 @@ package org.haarbiter.master.core.rules.switchover;
 import java.util.List;
 import java.util.function.Predicate;
 import org.haarbiter.common.model.report.MemberReport;
-import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.report.SwitchoverRequest;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -73,10 +72,11 @@ public final class RequestedSwitchoverRule {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
         return primary != null
-                        && snapshot.isInState(ServerState.REJECTING, group.primary())
+                        && snapshot.isFresh(group.primary())
+                        && primary.report().state().acceptsCommands()
                         && primary.report().writableEpoch() == group.epoch()
                 ? primary
-                : snapshot.healthyPrimary();
+                : null;
     }
 
     /** A stop has time for only one attempt, so a replica that is ready now outranks a preferred one. */

@@ -1,4 +1,4 @@
-package org.haarbiter.agent.engine.mysql.mariadb;
+package org.haarbiter.agent.engine.mysql.replication;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.haarbiter.common.model.position.MariadbGtidSet;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -20,7 +21,8 @@ class CancelledCommitTrackerTest {
         CancelledCommitTracker tracker = cancelWhileUnwritable();
         assertThat(tracker.position()).isEqualTo(LOGGED);
         tracker.retryWrite();
-        assertThat(new CancelledCommitTracker(directory()).position()).isEqualTo(LOGGED);
+        assertThat(new CancelledCommitTracker(directory(), ReplicationProtocol.MARIADB).position())
+                .isEqualTo(LOGGED);
     }
 
     @Test
@@ -34,13 +36,13 @@ class CancelledCommitTrackerTest {
     @Test
     void damagedRecordCoversEverythingLogged() throws IOException {
         Files.writeString(parent.resolve("cancelled-commits"), "position=0-1-1");
-        CancelledCommitTracker tracker = new CancelledCommitTracker(parent);
+        CancelledCommitTracker tracker = new CancelledCommitTracker(parent, ReplicationProtocol.MARIADB);
         tracker.update(0, () -> MariadbGtidSet.parse(LOGGED), true, false);
         assertThat(tracker.position()).isEqualTo(LOGGED);
     }
 
     private CancelledCommitTracker cancelWhileUnwritable() throws IOException {
-        CancelledCommitTracker tracker = new CancelledCommitTracker(directory());
+        CancelledCommitTracker tracker = new CancelledCommitTracker(directory(), ReplicationProtocol.MARIADB);
         Files.createFile(directory());
         tracker.update(1, () -> MariadbGtidSet.parse(LOGGED), true, true);
         tracker.retryWrite();

@@ -1,4 +1,4 @@
-package org.haarbiter.agent.engine.mysql.mariadb;
+package org.haarbiter.agent.engine.mysql.replication;
 
 import java.io.IOException;
 import java.nio.file.Path;
@@ -6,16 +6,17 @@ import java.util.Map;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.haarbiter.agent.engine.disk.StateFile;
-import org.haarbiter.common.model.position.MariadbGtidSet;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.text.ErrorText;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Detects commits that MariaDB has completed without their ack, because a waiting session was killed (see {@code
- * StalledCommitGuard}). The server counts them in {@code Rpl_semi_sync_master_no_tx}. Their clients were told of a
- * success, so the record survives restarts of the server and the agent. Thread-safe.
+ * Records commits that the server has completed without their acks. MariaDB does that if a waiting session is killed
+ * (see {@code StalledCommitGuard}), and counts them in {@code Rpl_semi_sync_master_no_tx}. Both engines may do it in a
+ * shutdown. Their clients were told of a success, so the record survives restarts of the server and the agent.
+ * Thread-safe.
  */
 public final class CancelledCommitTracker {
     private static final Logger LOG = LoggerFactory.getLogger(CancelledCommitTracker.class);
@@ -36,12 +37,12 @@ public final class CancelledCommitTracker {
     private boolean fenced;
 
     /** Reads the record of a previous agent, if any. */
-    public CancelledCommitTracker(Path stateDirectory) {
+    public CancelledCommitTracker(Path stateDirectory, ReplicationProtocol protocol) {
         this.file = new StateFile(stateDirectory, "cancelled-commits");
         try {
             StateFile.Values values = file.read();
             if (values != null) {
-                position = MariadbGtidSet.parse(values.text("position")).toString();
+                position = protocol.parse(values.text("position")).toString();
             }
         } catch (IOException | IllegalArgumentException e) {
             LOG.error("cannot read {}, so any commit of the server may have been cancelled: {}", file, ErrorText.of(e));
@@ -67,19 +68,33 @@ public final class CancelledCommitTracker {
         lastCount = count;
         boolean record = damaged || (cancelled && waits && !fenced);
         if (record) {
-            damaged = false;
-            position = logged.get().toString();
-            LOG.warn(
-                    "commits up to {} may have succeeded without an ack, because a waiting session was killed",
-                    position);
-            try {
-                write();
-            } catch (IOException e) {
-                unwritten = true;
-                LOG.error("cannot record the cancelled commits in {}: {}", file, ErrorText.of(e));
-            }
+            record(logged.get(), "a waiting session was killed");
         }
         return record;
+    }
+
+    /** Records the commits that were stalled when a shutdown began, and that it may have completed at once. */
+    public synchronized void onShutdown(Position logged) {
+        record(logged, "the server was shut down while they waited");
+    }
+
+    /** Replaces an unreadable record, on a server that has no counter. */
+    public synchronized void repair(Supplier<Position> logged) {
+        if (damaged) {
+            record(logged.get(), "their record is unreadable");
+        }
+    }
+
+    private void record(Position logged, String cause) {
+        damaged = false;
+        position = logged.toString();
+        LOG.warn("commits up to {} may have succeeded without an ack, because {}", position, cause);
+        try {
+            write();
+        } catch (IOException e) {
+            unwritten = true;
+            LOG.error("cannot record the cancelled commits in {}: {}", file, ErrorText.of(e));
+        }
     }
 
     /**
