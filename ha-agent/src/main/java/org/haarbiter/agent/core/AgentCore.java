@@ -273,12 +273,13 @@ public final class AgentCore {
                 : 0;
     }
 
-    /** True if the observation shows the same process in the same state as the last one, whatever its position. */
+    /** True if the observation shows the same process in the same state as the last one, and no stall. */
     public boolean hasSameStatus(Observation observation) {
         Observation last = lastObservation;
         return last != null
                 && last.server().equals(observation.server())
                 && last.hasValidData() == observation.hasValidData()
+                && Math.max(last.waitingMillis(), observation.waitingMillis()) <= 0
                 && last.ackStatus()
                         .cancelledUpTo()
                         .equals(observation.ackStatus().cancelledUpTo());

@@ -38,6 +38,7 @@ final class LastReport {
                 || before.receiving() != current.receiving()
                 || before.server().isReshardingRuledOut() != current.server().isReshardingRuledOut()
                 || before.requiredAcks() != current.requiredAcks()
+                || hasStallChanged(before, current)
                 || !before.ackStatus()
                         .cancelledUpTo()
                         .equals(current.ackStatus().cancelledUpTo())
@@ -59,6 +60,13 @@ final class LastReport {
                 || before.agentStatus().primaryUnreachableEpoch()
                         != current.agentStatus().primaryUnreachableEpoch()
                 || !Objects.equals(before.node(), current.node());
+    }
+
+    /** The leader acts on stalled commits after whole seconds, and when a replica has connected meanwhile. */
+    private static boolean hasStallChanged(MemberReport before, MemberReport current) {
+        long seconds = current.waitingMillis() / 1_000;
+        return before.waitingMillis() / 1_000 != seconds
+                || (seconds > 0 && before.syncReplicas() != current.syncReplicas());
     }
 
     /** True if a server that consumes a message stream has caught up with it again since the last report. */

@@ -1066,5 +1066,20 @@ final class MutantCatalog {
                     "a catch-up ignores a member that is out of sync and ahead",
                     master("rules/selection/FailoverCatchUp"),
                     "|| LosslessProof.outOfSyncAndAhead(snapshot, position) != null",
-                    ""));
+                    ""),
+            scenarioMutant(
+                    "a stall alone moves the acks into one site",
+                    master("rules/membership/SyncSetRule"),
+                    "&& !(isStalled() && isCutOff(replica))",
+                    "&& !isStalled()"),
+            scenarioMutant(
+                    "a stand-in leaves at each flap of the link",
+                    master("rules/membership/SyncSetRule"),
+                    "&& !isLinkUnstable(replica)",
+                    ""),
+            scenarioMutant(
+                    "a replica with a full disk stays a sync replica",
+                    master("rules/membership/SyncSetRule"),
+                    "snapshot.isInState(ServerState.BLOCKED, replica.name())",
+                    "false"));
 }

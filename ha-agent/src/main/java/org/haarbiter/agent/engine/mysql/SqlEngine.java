@@ -49,6 +49,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.ConnectivityFailure;
 import org.haarbiter.common.model.report.ResourceUsage;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -186,6 +187,9 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
 
     /** See {@link ShutdownGuard.StalledCommits#onShutdown}. */
     protected abstract boolean onShutdownWithStalledCommits(Observation last);
+
+    /** The statement after which a replica's next connection sends no acks. */
+    protected abstract String disableAcksSql();
 
     /** Implements {@link #drain}, except for the external channel. */
     protected abstract @Nullable Observation drainWrites(ServerProcess server, Deadline deadline)
@@ -492,6 +496,9 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
         observer.onAcksRequested(request.sendsAcks());
         recordOriginals();
         Deadline deadline = Deadline.after(timeout);
+        if (!request.sendsAcks()) {
+            endAcksIfBlocked(deadline);
+        }
         prepareRelayLog(local.process(), deadline);
         removeExternalChannel(deadline);
         if (!local.shutdownLock().tryLock()) {
@@ -502,6 +509,23 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
             replicateFrom(request, deadline.remaining());
         } finally {
             local.shutdownLock().unlock();
+        }
+    }
+
+    /**
+     * A receiver that waits for disk space cannot be stopped, and the leader counts it while the primary has its
+     * connection. The setting keeps it from acknowledging again when it resumes.
+     */
+    private void endAcksIfBlocked(Deadline deadline) throws EngineException {
+        Observation last = local.monitor().last();
+        ReplicaStatus status = observer.lastReplication();
+        HostPort source = status == null || !status.maySendAcks() ? null : status.source();
+        ServerProcess server = local.process();
+        if (last != null
+                && last.state() == ServerState.BLOCKED
+                && source != null
+                && fences.attempt("turning acks off", false, server, disableAcksSql(), deadline.half())) {
+            local.resetOutgoing(source.port(), server);
         }
     }
 

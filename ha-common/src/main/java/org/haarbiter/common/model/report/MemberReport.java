@@ -244,7 +244,8 @@ public record MemberReport(
 
     /**
      * Whether the reports differ at most in the values that change in normal operation: the positions, the lag, the
-     * time since the source was last seen, the commit wait time, and the time since the last peer lease request.
+     * time since the source was last seen, the commit wait time within a second, and the time since the last peer lease
+     * request.
      */
     public boolean equalsIgnoringProgress(MemberReport other) {
         return Objects.equals(identity, other.identity)
@@ -255,6 +256,7 @@ public record MemberReport(
                 && Objects.equals(epochs, other.epochs)
                 && syncReplicas() == other.syncReplicas()
                 && requiredAcks() == other.requiredAcks()
+                && waitingMillis() / 1_000 == other.waitingMillis() / 1_000
                 && ackStatus.cancelledUpTo().equals(other.ackStatus.cancelledUpTo())
                 && ackStatus.unackedUpTo().equals(other.ackStatus.unackedUpTo())
                 && ackStatus.replicas().equals(other.ackStatus.replicas())

@@ -91,6 +91,14 @@ public record RuleSettings(
         public long standInDelayNanos() {
             return Nanos.ofMillis(syncReplicaTimeoutMillis) / 2;
         }
+
+        /**
+         * The same if that replica is known to be cut off. It is not shorter, because a site often fails in parts: if
+         * only its links fail first, its own replicas must not take over the acks.
+         */
+        public long cutOffDelayNanos() {
+            return Nanos.ofMillis(syncReplicaTimeoutMillis) / 10;
+        }
     }
 
     /** A copy with these policies. */

@@ -176,6 +176,11 @@ public final class MariadbEngine extends SqlEngine {
     // Commands.
 
     @Override
+    protected String disableAcksSql() {
+        return "SET GLOBAL rpl_semi_sync_slave_enabled=0";
+    }
+
+    @Override
     protected void fenceClients(GracePeriod gracePeriod) throws EngineException {
         fence.fence(gracePeriod);
     }

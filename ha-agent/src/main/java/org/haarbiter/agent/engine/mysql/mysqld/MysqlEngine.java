@@ -160,6 +160,11 @@ public final class MysqlEngine extends SqlEngine {
     // Commands.
 
     @Override
+    protected String disableAcksSql() {
+        return statusReader.plugins().translate("SET GLOBAL rpl_semi_sync_replica_enabled=0");
+    }
+
+    @Override
     protected void fenceClients(GracePeriod gracePeriod) throws EngineException {
         fence.fence(gracePeriod);
     }

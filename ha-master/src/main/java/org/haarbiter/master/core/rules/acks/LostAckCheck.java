@@ -4,6 +4,7 @@ import java.util.Map;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.common.model.report.ServerState;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.RuleSettings;
@@ -33,7 +34,7 @@ public final class LostAckCheck {
             long term,
             RuleSettings settings) {
         MemberReport report = primary.report();
-        if (report.waitingMillis() < 2L * settings.heartbeatTimeoutMillis()
+        if (report.waitingMillis() <= 0
                 || report.requiredAcks() <= 0
                 || report.syncReplicas() < report.requiredAcks()
                 || report.writableEpoch() != group.epoch()
@@ -41,11 +42,6 @@ public final class LostAckCheck {
                 || !(group.phase() instanceof Phase.Steady)) {
             return "";
         }
-        // The connection must have worked recently, and well after the stall began. In a partition, a release would
-        // let MariaDB complete queued commits that their clients have cancelled, and no replica could then take over.
-        long timeoutMillis = settings.heartbeatTimeoutMillis();
-        long connectedSinceNanos = primary.arrivedNanos()
-                - Nanos.ofMillis(Math.min(report.waitingMillis() - timeoutMillis * 3 / 2, timeoutMillis));
         Position logged = primary.logged();
         long holders = group.syncSet().stream()
                 .filter(replica -> {
@@ -55,11 +51,32 @@ public final class LostAckCheck {
                             && lastReport.data().isValid()
                             && !lastReport.addressDiffers(replica)
                             && lastReport.report().acceptedTerm() == term
-                            && hasReceivedSince(lastReport, connectedSinceNanos)
+                            && hasReceivedSince(lastReport, connectedSinceNanos(primary, lastReport, settings))
                             && lastReport.received().covers(logged);
                 })
                 .count();
         return holders >= report.requiredAcks() ? logged.toString() : "";
+    }
+
+    /**
+     * When the replica's connection must have worked last; {@link Long#MAX_VALUE} if its ack may still come. That must
+     * be recently, and well after the stall began. In a partition, a release would let MariaDB complete queued commits
+     * that their clients have cancelled, and no replica could then take over.
+     */
+    private static long connectedSinceNanos(ReceivedReport primary, ReceivedReport replica, RuleSettings settings) {
+        long timeoutNanos = Nanos.ofMillis(settings.heartbeatTimeoutMillis());
+        long waitingNanos = Nanos.ofMillis(primary.report().waitingMillis());
+        long stalledNanos = primary.arrivedNanos() - waitingNanos;
+        long recentNanos = primary.arrivedNanos() - timeoutNanos;
+        if (waitingNanos >= 2 * timeoutNanos) {
+            return Math.max(stalledNanos + timeoutNanos * 3 / 2, recentNanos);
+        }
+        // A stand-in has received the waiting commits before it connected again to acknowledge.
+        long earliestNanos = stalledNanos + settings.waits().cutOffDelayNanos() / 2;
+        boolean standsIn = replica.sinceNanos(MemberClock.ACK_ROLE) >= earliestNanos
+                && !replica.report().agentStatus().acksDisabled()
+                && primary.sinceNanos(MemberClock.SYNC_REPLICAS) >= earliestNanos;
+        return standsIn ? Math.max(earliestNanos, recentNanos) : Long.MAX_VALUE;
     }
 
     /** An idle source sends a heartbeat every 200 ms. */

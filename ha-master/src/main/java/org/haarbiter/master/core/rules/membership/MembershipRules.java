@@ -96,8 +96,10 @@ public final class MembershipRules {
         for (Member replica : group.syncSet()) {
             if (isLost(snapshot, replica.name())
                     && mayStopCounting(snapshot, replica, primary.sinceNanos(MemberClock.SYNC_REPLICAS))) {
-                String cause = "it is " + (snapshot.isFresh(replica.name()) ? "not responding" : "unreachable")
-                        + ", and no longer connected to " + group.primary();
+                String fault = snapshot.isInState(ServerState.BLOCKED, replica.name())
+                        ? "unable to write"
+                        : snapshot.isFresh(replica.name()) ? "not responding" : "unreachable";
+                String cause = "it is " + fault + ", and no longer connected to " + group.primary();
                 return new Fire(
                         new MemberOutOfSync(
                                 group.name(), group.epoch(), replica.name(), cause, snapshot.timestampMillis()),

@@ -128,7 +128,7 @@ public final class SyncSetRule {
                         >= snapshot.heartbeatTimeoutNanos(group.primary())) {
             return null;
         }
-        boolean preferredWorks = working.stream().anyMatch(this::isPreferred);
+        boolean preferredWorks = working.stream().anyMatch(replica -> isPreferred(replica) && !isLinkUnstable(replica));
         List<Member> local = group.syncReplicas().stream()
                 .filter(replica -> !isPreferred(replica))
                 .toList();
@@ -150,12 +150,21 @@ public final class SyncSetRule {
     }
 
     /**
-     * Why a running replica should not acknowledge; null if it should. {@link MembershipRules} removes the ones that do
-     * not run.
+     * Why a replica should not acknowledge; null if it should. {@link MembershipRules} removes the ones that take no
+     * commands.
      */
     private @Nullable String fault(Member replica) {
-        ReceivedReport lastReport = snapshot.runningReport(replica.name());
+        ReceivedReport lastReport = snapshot.reportOf(replica.name());
         if (lastReport == null || group.isOutOfService(replica.name())) {
+            return null;
+        }
+        if (snapshot.isInState(ServerState.BLOCKED, replica.name())) {
+            long blockedNanos = snapshot.nowNanos() - lastReport.sinceNanos(MemberClock.STATE);
+            return blockedNanos >= snapshot.settings().waits().standInDelayNanos()
+                    ? lastReport.report().detail()
+                    : null;
+        }
+        if (!snapshot.isInState(ServerState.RUNNING, replica.name())) {
             return null;
         }
         if (!SyncSetPlanner.isSuitable(snapshot, replica)) {
@@ -203,6 +212,7 @@ public final class SyncSetRule {
                 .filter(replica -> {
                     ReceivedReport lastReport = snapshot.reportOf(replica.name());
                     return isReady(replica)
+                            && !(isStalled() && isCutOff(replica))
                             && lastReport != null
                             && !lastReport.report().agentStatus().acksDisabled();
                 })
@@ -235,9 +245,42 @@ public final class SyncSetRule {
     private boolean areRemoteAcksLost() {
         boolean noneCanReturn = group.members().values().stream()
                 .filter(member -> group.isRemote(member) && SyncSetPlanner.isSuitable(snapshot, member))
-                .allMatch(member -> snapshot.isInState(ServerState.DEAD, member.name()));
+                .allMatch(member ->
+                        snapshot.isInState(ServerState.DEAD, member.name()) || (isStalled() && isCutOff(member)));
         long lostNanos = group.requiredAcks() == 0 ? snapshot.phaseNanos() : primary.blockedNanos(snapshot.nowNanos());
         return noneCanReturn || lostNanos >= snapshot.settings().waits().standInDelayNanos();
+    }
+
+    /** True if the primary has outlived the wait for replicas that are {@linkplain #isCutOff cut off}. */
+    private boolean isStalled() {
+        return primary.blockedNanos(primary.arrivedNanos())
+                >= snapshot.settings().waits().cutOffDelayNanos();
+    }
+
+    /**
+     * True if there is evidence, besides the stall itself, that the member sends no acks: the leader hears nothing from
+     * it, its probes get no response from the primary's host, or its server does not run normally.
+     */
+    private boolean isCutOff(Member member) {
+        ReceivedReport lastReport = snapshot.runningReport(member.name());
+        return lastReport == null
+                || snapshot.isSilent(member.name())
+                || lastReport.report().agentStatus().primaryUnreachableEpoch() == group.epoch();
+    }
+
+    /**
+     * True if the replica's probes of the primary's host have failed recently. Stand-ins stay meanwhile, or each flap
+     * of the link would stall the commits again.
+     */
+    private boolean isLinkUnstable(Member replica) {
+        ReceivedReport lastReport = snapshot.reportOf(replica.name());
+        if (lastReport == null) {
+            return false;
+        }
+        long changedNanos = lastReport.sinceNanos(MemberClock.PRIMARY_UNREACHABLE);
+        return changedNanos > Math.max(lastReport.sinceNanos(MemberClock.FIRST_SEEN), snapshot.phaseSinceNanos())
+                && snapshot.nowNanos() - changedNanos
+                        < Nanos.ofMillis(snapshot.settings().waits().syncReplicaTimeoutMillis());
     }
 
     private boolean isReady(Member replica) {
