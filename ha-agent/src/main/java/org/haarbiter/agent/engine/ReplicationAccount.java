@@ -85,6 +85,11 @@ public final class ReplicationAccount {
         return isManaged() ? generationOf(baseName, user) : -1;
     }
 
+    /** The beginning of {@code USER@HOST} for this account in every generation. */
+    public String namePrefix() {
+        return baseName + (isManaged() ? "_" : "@");
+    }
+
     public boolean isManaged() {
         return directory != null;
     }

@@ -142,7 +142,7 @@ public final class SqlObserver implements AutoCloseable {
         this.statusConnection = new ReconnectingMysqlConnection(settings);
         this.replicaReader = new ReplicaConnectionReader(local.dialect());
         this.deadlockDetector = new CommitDeadlockDetector(local);
-        this.reserve = new ConnectionReserve(settings.replication().user());
+        this.reserve = new ConnectionReserve(settings.replicationAccount().namePrefix());
         this.databases = new DatabaseScanner(settings.dataDirectory());
         this.canary =
                 new DiskCanary(settings.dataDirectory(), settings.timeouts().diskTimeoutMillis(), local::isAdopted);

@@ -47,7 +47,7 @@ public final class ConnectionReserve {
         List<QueryResult> run(String sql) throws MysqlException;
     }
 
-    private final String replicationUser;
+    private final String replicationPrefix;
 
     /** False until {@link #configuredLimit} has been read from the current process. */
     private boolean known;
@@ -63,8 +63,9 @@ public final class ConnectionReserve {
 
     private Deadline loginEnd = Deadline.now();
 
-    public ConnectionReserve(String replicationUser) {
-        this.replicationUser = replicationUser;
+    /** Creates a reserve for the accounts whose {@code USER@HOST} begins with the prefix. */
+    public ConnectionReserve(String replicationPrefix) {
+        this.replicationPrefix = replicationPrefix;
     }
 
     /** A value of {@code init_connect} without the reserve's statement. */
@@ -139,7 +140,7 @@ public final class ConnectionReserve {
             LOG.warn("clients have taken all {} connections: reserving more for the agent and the replicas", limit);
         }
         // A second row fails the statement, and with it the login. MySQL has no IF outside stored programs.
-        String user = HexFormat.of().formatHex((replicationUser + "@").getBytes(StandardCharsets.UTF_8));
+        String user = HexFormat.of().formatHex(replicationPrefix.getBytes(StandardCharsets.UTF_8));
         String condition = "LOCATE(0x" + user + ", CAST(CURRENT_USER() AS BINARY))<>1 AND UNIX_TIMESTAMP()<";
         // After a timeout, the statements may still take effect.
         known = false;
