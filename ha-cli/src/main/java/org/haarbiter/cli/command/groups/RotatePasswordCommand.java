@@ -67,7 +67,7 @@ final class RotatePasswordCommand extends MutatingCommand {
     }
 
     private static boolean isDown(MemberView member) {
-        return !List.of("running", "rejecting").contains(member.state());
+        return !List.of("running", "blocked", "inaccessible").contains(member.state());
     }
 
     private static String describe(String step) {
