@@ -235,6 +235,9 @@ public record Observation(
 
     /** Returns a copy with the given {@link AckStatus#cancelledUpTo}. */
     public Observation withCancelledUpTo(String position) {
+        if (position.equals(ackStatus.cancelledUpTo())) {
+            return this;
+        }
         return new Observation(
                 server,
                 replication,

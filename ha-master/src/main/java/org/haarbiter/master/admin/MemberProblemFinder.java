@@ -700,7 +700,7 @@ final class MemberProblemFinder {
                             ProblemCode.ERRANT_TRANSACTIONS,
                             Severity.CRITICAL,
                             message
-                                    + " Some may be lost writes: they succeeded without an ack, because a client cancelled a commit.");
+                                    + " Some may be lost writes: a cancelled commit or a shutdown has completed them without an ack.");
         }
         if (report.protocol().gtidBased()
                 && adoptedGroup.members().containsKey(report.member())

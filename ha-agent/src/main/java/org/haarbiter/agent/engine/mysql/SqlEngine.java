@@ -134,7 +134,7 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
         this.originals = new OriginalsRecorder(local);
         this.preparer = new SqlPreparer(local, originals, housekeeper::recheck, this::onShutdown);
         this.starter = new ServerStarter(local);
-        this.shutdownGuard = new ShutdownGuard(local, this::onShutdownWithStalledCommits);
+        this.shutdownGuard = new ShutdownGuard(local, this::waitingCommits);
         WriteDrainer drainer = new WriteDrainer(commands, fences, observer, rebuilds);
         this.parts = new SqlComponents(
                 local,
@@ -185,8 +185,8 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
     /** Always the same instance. It is first needed by a probe or a command, so the subclass can create it. */
     protected abstract StatusReader statusReader();
 
-    /** See {@link ShutdownGuard.StalledCommits#onShutdown}. */
-    protected abstract boolean onShutdownWithStalledCommits(Observation last);
+    /** Always the same instance. It is first needed by a probe, so the subclass can create it. */
+    protected abstract ShutdownGuard.WaitingCommits waitingCommits();
 
     /** The statement after which a replica's next connection sends no acks. */
     protected abstract String disableAcksSql();
@@ -331,11 +331,9 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
         housekeeper.setResponsive(observation.state().acceptsCommands() && serverProbe.isVersionSupported());
         rebuilds.detectLogReset(observation);
         afterProbe(observation);
-        // Without a response, the observation repeats the last one. A shutdown may have cancelled commits since.
+        // A shutdown changes that record without a response, and so does the first probe after it.
         return rebuilds.withRebuildProblem(
-                observation.responded()
-                        ? observation
-                        : observation.withCancelledUpTo(statusReader().cancelledUpTo()));
+                observation.withCancelledUpTo(statusReader().cancelledUpTo()));
     }
 
     /** Called on the probe thread after every probe, even if the server is down. */

@@ -68,7 +68,7 @@ public enum Rule {
             Scope.NOT_SHARDS,
             UnmanagedAcksRule::check),
     COMMITS_CANCELLED(
-            "When a MariaDB primary has completed commits without an ack, because a client cancelled one, the log records its position; only a member that has this position is promoted.",
+            "When a primary has completed commits without an ack, in its shutdown or because a MariaDB client cancelled one, the log records its position; only a member that has this position is promoted.",
             Scope.NOT_SHARDS,
             CancelledCommitsRule::check),
     SERVER_KILLED(

@@ -33,6 +33,7 @@ import org.haarbiter.agent.engine.mysql.rebuild.MariadbErrantTransactions;
 import org.haarbiter.agent.engine.mysql.replication.MariadbChannels;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
+import org.haarbiter.agent.engine.mysql.workarounds.ShutdownGuard;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.MariadbGtidSet;
@@ -111,8 +112,8 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    protected boolean onShutdownWithStalledCommits(Observation last) {
-        return waitingCommits.onShutdown(last);
+    protected ShutdownGuard.WaitingCommits waitingCommits() {
+        return waitingCommits;
     }
 
     @Override

@@ -33,8 +33,10 @@ import org.haarbiter.agent.engine.mysql.replication.ExternalChannel;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.engine.mysql.truncation.MariadbBinlogTail;
 import org.haarbiter.agent.engine.mysql.workarounds.AgentReplica;
+import org.haarbiter.agent.engine.mysql.workarounds.ShutdownGuard;
 import org.haarbiter.agent.engine.mysql.workarounds.StallResolver;
 import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Deadline;
@@ -85,7 +87,7 @@ import org.slf4j.LoggerFactory;
  * <p>The methods that throw {@link EngineException} are for the command thread, and {@link #afterProbe} is for the
  * probe thread. The others are thread-safe.
  */
-final class MariadbWaitingCommits {
+final class MariadbWaitingCommits implements ShutdownGuard.WaitingCommits {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbWaitingCommits.class);
 
     private static final Duration SESSION_END_WAIT = Duration.ofSeconds(2);
@@ -326,16 +328,18 @@ final class MariadbWaitingCommits {
     }
 
     /**
-     * See {@code ShutdownGuard.StalledCommits}. A shutdown kills each session, but accepts no ack for one that has had
-     * {@code KILL SOFT}, and waits for it without a limit ({@code close_connections} in {@code sql/mysqld.cc}).
+     * A shutdown kills each session, but accepts no ack for one that has had {@code KILL SOFT}, and waits for it
+     * without a limit ({@code close_connections} in {@code sql/mysqld.cc}).
      */
-    boolean onShutdown(Observation last) {
-        boolean stillWait = offline || stallResolver.hasKilledWaiter();
-        if (!stillWait && last.writable()) {
-            cancelledCommits.onShutdown(parse(last.received()));
-            unackedCommits.onUnackedCommit();
-        }
-        return stillWait;
+    @Override
+    public boolean outlastShutdown(Observation last) {
+        return offline || stallResolver.hasKilledWaiter();
+    }
+
+    @Override
+    public void onShutdown(@Nullable Position stalled) {
+        cancelledCommits.onShutdown(stalled);
+        unackedCommits.onUnackedCommit();
     }
 
     // Offline mode, and the three ways out of it.

@@ -41,6 +41,7 @@ import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
 import org.haarbiter.agent.engine.mysql.truncation.BinlogTruncator;
+import org.haarbiter.agent.engine.mysql.workarounds.ShutdownGuard;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.MysqlGtidSet;
@@ -153,8 +154,8 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    protected boolean onShutdownWithStalledCommits(Observation last) {
-        return waitingCommits.onShutdown(last);
+    protected ShutdownGuard.WaitingCommits waitingCommits() {
+        return waitingCommits;
     }
 
     // Commands.

@@ -15,8 +15,10 @@ import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
+import org.haarbiter.agent.engine.mysql.workarounds.ShutdownGuard;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.position.MysqlGtidSet;
+import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -40,10 +42,10 @@ import org.slf4j.LoggerFactory;
  * #removeIfBlocking       | an offline server is sealed, or follows another           | (1)        | nothing
  * #killIfDeadlocked, the  | it keeps the replicas from logging in;                    | (1)        | nothing
  *   fence's kill, a crash | the server cannot be fenced in time                       |            |
- * ShutdownGuard's kill    | a shutdown begins while enough replicas are connected     | (1)        | nothing
+ * ShutdownGuard's kill    | a shutdown begins, and the commit still waits             | (1)        | nothing
  * ------------------------+---- not by the agent; each can lose a write --------------+------------+---------------
  * semi-sync is turned off | an operator changes its settings                          | completes  | success (2)
- * a shutdown              | too few replicas are connected                            | completes  | success (3)
+ * a shutdown              | one replica too few is connected                          | completes  | success (3)
  * </pre>
  *
  * <p>(1) The process exits. Crash recovery completes the commit, unless {@code BinlogTruncator} has removed it from the
@@ -52,9 +54,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>These do not end a wait: the loss of all replicas, any kill of the session or its query, and offline mode.
  *
- * <p>{@link #afterProbe} and {@link #onShutdown} are for the probe thread, and the rest for the command thread.
+ * <p>{@link #afterProbe} and the methods for a shutdown are for the probe thread, and the rest for the command thread.
  */
-final class MysqlWaitingCommits {
+final class MysqlWaitingCommits implements ShutdownGuard.WaitingCommits {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlWaitingCommits.class);
 
     private static final Duration OFFLINE_CHECK_TIMEOUT = Duration.ofMillis(100);
@@ -172,22 +174,21 @@ final class MysqlWaitingCommits {
 
     void afterProbe(Observation observation) {
         if (observation.fullResponse()) {
-            statusReader.cancelledCommits().repair(() -> MysqlGtidSet.parse(observation.applied()));
+            statusReader.cancelledCommits().update(() -> MysqlGtidSet.parse(observation.applied()));
         }
         statusReader.cancelledCommits().retryWrite();
         killIfDeadlocked(observation);
     }
 
-    /** See {@code ShutdownGuard.StalledCommits}. */
-    boolean onShutdown(Observation last) {
-        boolean stillWait = last.syncReplicas() >= last.requiredAcks();
-        if (!stillWait && last.writable()) {
-            statusReader
-                    .cancelledCommits()
-                    .onShutdown(MysqlGtidSet.parse(last.ackStatus().waitingCommits())
-                            .union(MysqlGtidSet.parse(last.applied())));
-        }
-        return stillWait;
+    /** The server compares the numbers for equality, so with fewer replicas still its shutdown never ends. */
+    @Override
+    public boolean outlastShutdown(Observation last) {
+        return last.syncReplicas() != last.requiredAcks() - 1;
+    }
+
+    @Override
+    public void onShutdown(@Nullable Position stalled) {
+        statusReader.cancelledCommits().onShutdown(stalled);
     }
 
     /**

@@ -9,6 +9,7 @@ import org.haarbiter.agent.engine.disk.StateFile;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.text.ErrorText;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -22,13 +23,14 @@ public final class CancelledCommitTracker {
     private static final Logger LOG = LoggerFactory.getLogger(CancelledCommitTracker.class);
 
     private static final long UNKNOWN = -1;
+    private static final String INCOMPLETE_CAUSE = "the primary was shut down, or the record is unreadable";
 
     private final StateFile file;
     private volatile String position = "";
     private long lastCount = UNKNOWN;
 
-    /** True if the stored position is unreadable. The server's next position replaces it. */
-    private boolean damaged;
+    /** True if the position is unreadable, or may lack a shutdown's commits. The server's next position replaces it. */
+    private boolean incomplete;
 
     /** True while {@link #position} exists only in memory. */
     private volatile boolean unwritten;
@@ -43,10 +45,11 @@ public final class CancelledCommitTracker {
             StateFile.Values values = file.read();
             if (values != null) {
                 position = protocol.parse(values.text("position")).toString();
+                incomplete = values.byName().containsKey("incomplete");
             }
         } catch (IOException | IllegalArgumentException e) {
             LOG.error("cannot read {}, so any commit of the server may have been cancelled: {}", file, ErrorText.of(e));
-            damaged = true;
+            incomplete = true;
         }
     }
 
@@ -66,29 +69,43 @@ public final class CancelledCommitTracker {
         // A primary may have counted them while no agent ran. FLUSH STATUS resets the counter.
         boolean cancelled = count > 0 && (lastCount == UNKNOWN ? writable : count != lastCount);
         lastCount = count;
-        boolean record = damaged || (cancelled && waits && !fenced);
+        boolean record = incomplete || (cancelled && waits && !fenced);
         if (record) {
-            record(logged.get(), "a waiting session was killed");
+            record(logged.get(), incomplete ? INCOMPLETE_CAUSE : "a waiting session was killed");
         }
         return record;
     }
 
-    /** Records the commits that were stalled when a shutdown began, and that it may have completed at once. */
-    public synchronized void onShutdown(Position logged) {
-        record(logged, "the server was shut down while they waited");
+    /**
+     * Records that a primary's shutdown may complete commits unobserved. Whatever the server has after its restart then
+     * counts as cancelled, so that it is not erased if the next primary lacks it.
+     *
+     * @param stalled a position with the commits that were seen to be stalled; null if there were none
+     */
+    public synchronized void onShutdown(@Nullable Position stalled) {
+        if (stalled != null) {
+            position = stalled.toString();
+            LOG.warn("commits up to {} may succeed without an ack, because the server is shutting down", position);
+        }
+        incomplete = true;
+        store();
     }
 
-    /** Replaces an unreadable record, on a server that has no counter. */
-    public synchronized void repair(Supplier<Position> logged) {
-        if (damaged) {
-            record(logged.get(), "their record is unreadable");
+    /** As {@link #update}, for a server that has no counter. */
+    public synchronized void update(Supplier<Position> logged) {
+        if (incomplete) {
+            record(logged.get(), INCOMPLETE_CAUSE);
         }
     }
 
     private void record(Position logged, String cause) {
-        damaged = false;
+        incomplete = false;
         position = logged.toString();
         LOG.warn("commits up to {} may have succeeded without an ack, because {}", position, cause);
+        store();
+    }
+
+    private void store() {
         try {
             write();
         } catch (IOException e) {
@@ -117,7 +134,7 @@ public final class CancelledCommitTracker {
     }
 
     private void write() throws IOException {
-        file.write(Map.of("position", position));
+        file.write(incomplete ? Map.of("position", position, "incomplete", true) : Map.of("position", position));
         unwritten = false;
     }
 
@@ -149,8 +166,9 @@ public final class CancelledCommitTracker {
     /** Forgets the cancelled commits, because the server has become a replica of a primary that has all its data. */
     public synchronized void clear() {
         unwritten = false;
-        if (!position.isEmpty()) {
+        if (!position.isEmpty() || incomplete) {
             position = "";
+            incomplete = false;
             try {
                 file.delete();
             } catch (IOException e) {

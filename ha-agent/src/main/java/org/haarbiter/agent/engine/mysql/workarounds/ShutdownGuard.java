@@ -4,13 +4,18 @@ import java.io.IOException;
 import java.util.Collection;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Supplier;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
+import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.agent.engine.mysql.replication.CancelledCommitTracker;
 import org.haarbiter.agent.engine.probe.ShutdownStage;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.agent.process.ServingSockets;
 import org.haarbiter.agent.process.TcpDelivery;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -19,10 +24,11 @@ import org.slf4j.LoggerFactory;
 /**
  * Keeps a primary's shutdown from telling clients of commits that have no ack, and from delaying its failover.
  *
- * <p>MySQL completes the waiting commits once too few replicas are connected ({@code commitTrx} in
+ * <p>MySQL completes the waiting commits once one replica too few is connected ({@code commitTrx} in
  * {@code semisync_source.cc}), and disconnects its replicas after 8 s. MariaDB ends the wait at once, or never if the
- * session has had {@code KILL SOFT}. So a server whose commits are stalled is killed, which also lets its crash
- * recovery remove them. Any other has its connections reset, and finishes its shutdown.
+ * session has had {@code KILL SOFT}. So a server whose stalled commits still wait is killed, which also lets its crash
+ * recovery remove them. Any other finishes its shutdown, and {@link CancelledCommitTracker} records what that may
+ * complete. MySQL would keep idle clients for 10 s, so their connections are reset.
  *
  * <p>A primary that needs no acks keeps its connections, on which it still sends its last writes to the replicas.
  * Confined to the probe thread.
@@ -33,26 +39,29 @@ public final class ShutdownGuard {
     /** If the process's sockets cannot be listed, refused connections for this long are the evidence of a shutdown. */
     private static final long REFUSED_NANOS = 5_000_000_000L;
 
-    /** The engine's treatment of stalled commits. */
-    public interface StalledCommits {
+    /** How an engine's shutdown treats waiting commits. */
+    public interface WaitingCommits {
         /**
-         * Called when a shutdown has begun while commits were stalled. If it may have told their clients of a success
-         * already, records them as cancelled.
+         * True if the commits that were stalled in this state still wait once a shutdown has begun.
          *
          * @param last the server's last state before the shutdown
-         * @return true if the commits still wait
          */
-        boolean onShutdown(Observation last);
+        boolean outlastShutdown(Observation last);
+
+        /** See {@link CancelledCommitTracker#onShutdown}. */
+        void onShutdown(@Nullable Position stalled);
     }
 
     private final LocalServer local;
-    private final StalledCommits stalledCommits;
+    private final Supplier<WaitingCommits> waitingCommits;
     private String stoppingInstance = "";
-    private boolean commitsWait;
 
-    public ShutdownGuard(LocalServer local, StalledCommits stalledCommits) {
+    /** True if the shutdown has completed stalled commits, which a replica may still be receiving. */
+    private boolean commitsCompleted;
+
+    public ShutdownGuard(LocalServer local, Supplier<WaitingCommits> waitingCommits) {
         this.local = local;
-        this.stalledCommits = stalledCommits;
+        this.waitingCommits = waitingCommits;
     }
 
     /**
@@ -62,49 +71,68 @@ public final class ShutdownGuard {
      * @param refusedNanos for how long it has refused connections
      */
     public ShutdownStage check(ServerProcess server, @Nullable Set<Integer> replicaPorts, long refusedNanos) {
+        Observation last = local.monitor().last();
+        Observation primary = last != null && local.isAdopted() && last.requiredAcks() > 0 ? last : null;
         try {
             ServingSockets sockets = server.servingSockets();
             if (sockets.listening()) {
                 return ShutdownStage.LISTENING;
             }
             server.closeSessions();
-            Observation last = onShutdown(server);
-            if (last != null) {
-                disconnect(sockets, replicaPorts);
-                sockets = server.servingSockets();
-                Set<Integer> ports = Objects.requireNonNullElse(replicaPorts, Set.of());
-                boolean hasClients = sockets.unixConnections() > 0
-                        || !sockets.tcpConnectionsExcept(ports).isEmpty();
-                killIf(commitsWait || (hasClients && areSilent(ports, last.requiredAcks())), server);
+            if (primary != null) {
+                onShutdown(server, primary);
+                if (local.dialect() == SqlDialect.MYSQL && !commitsCompleted && server.exitReason() == null) {
+                    disconnect(server, sockets, replicaPorts, primary.requiredAcks());
+                    sockets = server.servingSockets();
+                }
             }
             return sockets.isEmpty() ? ShutdownStage.CLOSED : ShutdownStage.CLOSING;
         } catch (IOException e) {
             LOG.debug("cannot list the sockets of server process {}: {}", server.pid(), ErrorText.of(e));
-            killIf(refusedNanos >= REFUSED_NANOS && onShutdown(server) != null && commitsWait, server);
+            if (primary != null && refusedNanos >= REFUSED_NANOS) {
+                onShutdown(server, primary);
+            }
             return ShutdownStage.UNKNOWN;
         }
     }
 
-    /** Returns the server's last state if it is a managed primary that requires acks; otherwise null. */
-    private @Nullable Observation onShutdown(ServerProcess server) {
-        Observation last = local.monitor().last();
-        if (last == null || !local.isAdopted() || last.requiredAcks() <= 0) {
-            return null;
+    private void onShutdown(ServerProcess server, Observation last) {
+        if (server.instance().equals(stoppingInstance)) {
+            return;
         }
-        if (!server.instance().equals(stoppingInstance)) {
-            stoppingInstance = server.instance();
-            commitsWait = last.waitingMillis() > 0 && stalledCommits.onShutdown(last);
+        stoppingInstance = server.instance();
+        boolean stalled = last.waitingMillis() > 0;
+        boolean killed = stalled && waitingCommits.get().outlastShutdown(last) && kill(server);
+        // A fence has disconnected the clients.
+        boolean tellsClients = !killed && last.writable();
+        commitsCompleted = tellsClients && stalled;
+        if (tellsClients) {
+            ReplicationProtocol protocol = local.dialect().capabilities().protocol();
+            Position logged = protocol.parse(last.received())
+                    .union(protocol.parse(last.ackStatus().waitingCommits()));
+            waitingCommits.get().onShutdown(stalled ? logged : null);
         }
-        return last;
     }
 
-    /** The replicas come last, because the loss of their connections completes the commits of any client. */
-    private void disconnect(ServingSockets sockets, @Nullable Set<Integer> replicaPorts) {
-        if (replicaPorts != null) {
-            local.connectionReset().resetSockets(sockets.tcpConnectionsExcept(replicaPorts));
-        }
-        if (sockets.unixConnections() == 0) {
+    /**
+     * The replicas come a probe after the clients. The loss of their connections would complete the commits of any
+     * client, and those that they have not received would be errant.
+     */
+    private void disconnect(
+            ServerProcess server, ServingSockets sockets, @Nullable Set<Integer> replicaPorts, int requiredAcks) {
+        Set<Integer> ports = Objects.requireNonNullElse(replicaPorts, Set.of());
+        Set<Integer> clients = sockets.tcpConnectionsExcept(ports);
+        if (sockets.unixConnections() == 0 && clients.isEmpty()) {
             local.connectionReset().resetSockets(sockets.remotePorts().keySet());
+            return;
+        }
+        if (replicaPorts != null || sockets.unixConnections() == 0) {
+            local.connectionReset().resetSockets(clients);
+        }
+        if ((sockets.unixConnections() > 0 || !local.canResetConnections())
+                && server.killProblem() == null
+                && areSilent(ports, requiredAcks)) {
+            kill(server);
         }
     }
 
@@ -116,13 +144,14 @@ public final class ShutdownGuard {
         return silent > 0 && replicas.size() - silent < requiredAcks;
     }
 
-    private void killIf(boolean stalled, ServerProcess server) {
+    /** Returns false if the server could not be killed. */
+    private boolean kill(ServerProcess server) {
         try {
-            if (stalled && server.killProblem() == null && server.pollExit() == null) {
-                local.kill(server, "it is shutting down while its commits wait for acks that cannot come");
-            }
+            local.kill(server, "it is shutting down while its commits wait for acks that cannot come");
+            return true;
         } catch (EngineException e) {
             LOG.warn("cannot kill the server, whose shutdown may acknowledge its waiting commits: {}", e.getMessage());
+            return false;
         }
     }
 }

@@ -34,8 +34,8 @@ public final class CancelledCommitsRule {
             return new Skip("the minimum position has the commits that succeeded without their acks");
         }
         String evidence =
-                "commits of " + group.primary() + " may have succeeded without an ack, because a waiting session was"
-                        + " killed; the next primary must have " + cancelled.abbreviated();
+                "commits of " + group.primary() + " may have succeeded without an ack, because of a cancellation or a"
+                        + " shutdown; the next primary must have " + cancelled.abbreviated();
         return new Fire(
                 new CommitsCancelled(
                         group.name(), group.epoch(), cancelled.toString(), evidence, snapshot.timestampMillis()),

@@ -184,7 +184,7 @@ public final class RebuildRules {
             return null;
         }
         if (lastReport.hasCancelledCommitsMissingFrom(primary)) {
-            return "it may have the only copy of commits that succeeded without an ack, because a client cancelled one";
+            return "it may have the only copy of commits that a cancellation or a shutdown has completed without an ack";
         }
         boolean unverifiedTruncation = validity == DataValidity.TRUNCATION_UNVERIFIED;
         if (validity != DataValidity.VALID && !unverifiedTruncation) {
