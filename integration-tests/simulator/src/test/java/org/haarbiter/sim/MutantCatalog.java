@@ -1081,5 +1081,15 @@ final class MutantCatalog {
                     "a replica with a full disk stays a sync replica",
                     master("rules/membership/SyncSetRule"),
                     "snapshot.isInState(ServerState.BLOCKED, replica.name())",
-                    "false"));
+                    "false"),
+            scenarioMutant(
+                    "a replica that lacks an imported dump is promoted as lossless",
+                    master("rules/selection/LosslessProof"),
+                    "if (lackImport(snapshot, sealed)) {",
+                    "if (false) {"),
+            scenarioMutant(
+                    "the only copy of an imported dump is rebuilt",
+                    master("rules/membership/RebuildRules"),
+                    "&& primary.missesPurgedFrom(lastReport)",
+                    "&& false"));
 }

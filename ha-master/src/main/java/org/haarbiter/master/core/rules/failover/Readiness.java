@@ -9,10 +9,12 @@ import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.acks.IsolationCheck;
 import org.haarbiter.master.core.rules.acks.UnmanagedAcksRule;
 import org.haarbiter.master.core.rules.selection.CandidateFilter;
+import org.haarbiter.master.core.rules.selection.LosslessProof;
 import org.haarbiter.master.core.rules.selection.RecoveryAdvice;
 import org.haarbiter.master.core.rules.verdict.Remedy;
 import org.haarbiter.master.core.state.Group;
@@ -153,6 +155,14 @@ public record Readiness(
         if (unmanaged != null) {
             blockers.add(unmanaged);
         }
+        if (hasUnreplicatedImport(snapshot)) {
+            blockers.add(Problem.critical(
+                    ProblemCode.REPLICATION_GAP,
+                    "No failover is lossless: " + group.primary() + " has transactions that are in no binary log and"
+                            + " on no replica, as after the import of a dump that sets GTID_PURGED.",
+                    "Rebuild one replica at a time, asynchronous ones first: run 'hactl fence', 'hactl rebuild' and"
+                            + " 'hactl unfence' for each."));
+        }
         if (reachable < required) {
             String prefix = "Only " + reachable + " of the " + required + " replicas that a failover needs ";
             blockers.add(
@@ -186,6 +196,18 @@ public record Readiness(
                 blockers,
                 remedy,
                 blockers.isEmpty() ? FailoverEstimate.millis(snapshot, candidates) : null);
+    }
+
+    /** Replicas that are not receiving may only be far behind, and have problems of their own. */
+    private static boolean hasUnreplicatedImport(GroupSnapshot snapshot) {
+        ReceivedReport primary = snapshot.healthyPrimary();
+        List<ReceivedReport> replicas = snapshot.runningReplicas();
+        return primary != null
+                && snapshot.adopted().isLosslessByAcks()
+                && LosslessProof.lackImport(snapshot, replicas)
+                && replicas.stream()
+                        .anyMatch(replica -> replica.report().receiving()
+                                && snapshot.probedAfter(primary.sinceNanos(MemberClock.PURGED), replica));
     }
 
     /** The replicas that could take over if an operator named them, but that the promotion policy excludes. */

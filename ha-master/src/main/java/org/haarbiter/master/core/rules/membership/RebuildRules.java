@@ -186,6 +186,9 @@ public final class RebuildRules {
         if (lastReport.hasCancelledCommitsMissingFrom(primary)) {
             return "it may have the only copy of commits that a cancellation or a shutdown has completed without an ack";
         }
+        if (validity == DataValidity.VALID && primary.missesPurgedFrom(lastReport)) {
+            return "it may have the only copy of transactions that are in no binary log, as after the import of a dump";
+        }
         boolean unverifiedTruncation = validity == DataValidity.TRUNCATION_UNVERIFIED;
         if (validity != DataValidity.VALID && !unverifiedTruncation) {
             return member.autoRebuild() == null ? "its position does not identify its data" : null;
