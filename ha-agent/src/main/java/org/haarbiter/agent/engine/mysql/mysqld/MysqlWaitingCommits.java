@@ -1,6 +1,8 @@
 package org.haarbiter.agent.engine.mysql.mysqld;
 
 import java.time.Duration;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.Observation;
@@ -60,7 +62,7 @@ final class MysqlWaitingCommits implements ShutdownGuard.WaitingCommits {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlWaitingCommits.class);
 
     private static final Duration OFFLINE_CHECK_TIMEOUT = Duration.ofMillis(100);
-    private static final Duration EMPTY_COMMIT_WAIT = Duration.ofMillis(200);
+    private static final Duration EMPTY_COMMIT_WAIT = Duration.ofMillis(50);
 
     /** How long disabling semi-sync may take before the ack receiver thread is assumed to be asleep. */
     private static final Duration ACK_RECEIVER_EXIT_WAIT = Duration.ofMillis(20);
@@ -169,6 +171,25 @@ final class MysqlWaitingCommits implements ShutdownGuard.WaitingCommits {
             if (e.kind() != MysqlException.Kind.TIMEOUT) {
                 throw commands.failure(operation, e);
             }
+            wakeAckReceiver(deadline);
+        }
+    }
+
+    /**
+     * The ack receiver thread reads from a new replica only after its current poll, which lasts 1 s if the older ones
+     * are silent. Ending the oldest dump thread wakes it. If that replica is alive, it reconnects.
+     */
+    private void wakeAckReceiver(Deadline deadline) throws EngineException {
+        ReplicaStatus status = observer.lastReplication();
+        try {
+            List<String> dumpThreads = commands.tryRunSlow(MysqlQueries.SEMI_SYNC_DUMP_THREADS, deadline);
+            if (status != null
+                    && dumpThreads.size() > Math.max(1, status.semiSync().requiredAcks())) {
+                commands.tryRunSlow(
+                        "KILL " + Collections.min(dumpThreads, Comparator.comparing(Long::valueOf)), deadline);
+            }
+        } catch (MysqlException e) {
+            LOG.info("the waiting commits may need up to 1 s longer: {}", e.getMessage());
         }
     }
 

@@ -51,7 +51,12 @@ public final class LostAckCheck {
                             && lastReport.data().isValid()
                             && !lastReport.addressDiffers(replica)
                             && lastReport.report().acceptedTerm() == term
-                            && hasReceivedSince(lastReport, connectedSinceNanos(primary, lastReport, settings))
+                            && lastReport.report().state() == ServerState.RUNNING
+                            && lastReport.report().receiving()
+                            && (isAckOverdue(primary, lastReport, settings)
+                                    || (group.mustSurviveSite()
+                                            && !group.isRemote(replica)
+                                            && hasJustStoodIn(primary, lastReport, settings)))
                             && lastReport.received().covers(logged);
                 })
                 .count();
@@ -59,29 +64,30 @@ public final class LostAckCheck {
     }
 
     /**
-     * When the replica's connection must have worked last; {@link Long#MAX_VALUE} if its ack may still come. That must
-     * be recently, and well after the stall began. In a partition, a release would let MariaDB complete queued commits
-     * that their clients have cancelled, and no replica could then take over.
+     * The replica's connection must have worked recently, and well after the stall began. In a partition, a release
+     * would let MariaDB complete queued commits that their clients have cancelled, and no replica could then take over.
+     * An idle source sends a heartbeat every 200 ms.
      */
-    private static long connectedSinceNanos(ReceivedReport primary, ReceivedReport replica, RuleSettings settings) {
-        long timeoutNanos = Nanos.ofMillis(settings.heartbeatTimeoutMillis());
-        long waitingNanos = Nanos.ofMillis(primary.report().waitingMillis());
-        long stalledNanos = primary.arrivedNanos() - waitingNanos;
-        long recentNanos = primary.arrivedNanos() - timeoutNanos;
-        if (waitingNanos >= 2 * timeoutNanos) {
-            return Math.max(stalledNanos + timeoutNanos * 3 / 2, recentNanos);
-        }
-        // A stand-in has received the waiting commits before it connected again to acknowledge.
-        long earliestNanos = stalledNanos + settings.waits().cutOffDelayNanos() / 2;
-        boolean standsIn = replica.sinceNanos(MemberClock.ACK_ROLE) >= earliestNanos
-                && !replica.report().agentStatus().acksDisabled()
-                && primary.sinceNanos(MemberClock.SYNC_REPLICAS) >= earliestNanos;
-        return standsIn ? Math.max(earliestNanos, recentNanos) : Long.MAX_VALUE;
+    private static boolean isAckOverdue(ReceivedReport primary, ReceivedReport replica, RuleSettings settings) {
+        long timeoutMillis = settings.heartbeatTimeoutMillis();
+        long waitingMillis = primary.report().waitingMillis();
+        return waitingMillis >= 2 * timeoutMillis
+                && replica.sawSourceAfter(primary.arrivedNanos()
+                        - Nanos.ofMillis(Math.min(waitingMillis - timeoutMillis * 3 / 2, timeoutMillis)));
     }
 
-    /** An idle source sends a heartbeat every 200 ms. */
-    private static boolean hasReceivedSince(ReceivedReport replica, long nanos) {
-        MemberReport report = replica.report();
-        return report.state() == ServerState.RUNNING && report.receiving() && replica.sawSourceAfter(nanos);
+    /**
+     * A stand-in has received the waiting commits before it connected again to acknowledge. The primary's count of its
+     * replicas shows that the new connection works.
+     */
+    private static boolean hasJustStoodIn(ReceivedReport primary, ReceivedReport replica, RuleSettings settings) {
+        long stalledNanos =
+                primary.arrivedNanos() - Nanos.ofMillis(primary.report().waitingMillis());
+        long earliestNanos = Math.max(
+                stalledNanos + settings.waits().cutOffDelayNanos() / 2,
+                primary.arrivedNanos() - Nanos.ofMillis(settings.heartbeatTimeoutMillis()));
+        return !replica.report().agentStatus().acksDisabled()
+                && replica.sinceNanos(MemberClock.ACK_ROLE) >= earliestNanos
+                && primary.sinceNanos(MemberClock.SYNC_REPLICAS) >= earliestNanos;
     }
 }
