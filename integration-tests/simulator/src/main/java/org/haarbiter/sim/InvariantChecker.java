@@ -302,6 +302,13 @@ final class InvariantChecker {
             return;
         }
         GroupHistory history = history(newGroup.name());
+        if (entry instanceof SwitchEntries.PreparationStarted started
+                && started.repointedReplica() != null
+                && newGroup.syncReplicas().size() <= newGroup.requiredAcks()) {
+            throw violation(
+                    "28 a switchover leaves the primary its acks",
+                    started.repointedReplica() + " is repointed, although every commit needs its ack");
+        }
         if (entry instanceof MemberEntries.GroupAdopted adopted && adopted.acceptDataLoss()) {
             history.acceptLoss(newGroup.epoch());
             world.count("data-loss-accepted");

@@ -1091,5 +1091,10 @@ final class MutantCatalog {
                     "the only copy of an imported dump is rebuilt",
                     master("rules/membership/RebuildRules"),
                     "&& primary.missesPurgedFrom(lastReport)",
-                    "&& false"));
+                    "&& false"),
+            scenarioMutant(
+                    "a switchover repoints the last acknowledging replica",
+                    master("rules/switchover/SwitchoverInitiator"),
+                    "&& group.syncReplicas().size() > group.requiredAcks()",
+                    ""));
 }

@@ -63,6 +63,11 @@ public final class CatchUpRules {
         if (veto != null && !veto.isEmpty()) {
             return abort(snapshot, veto);
         }
+        if (needsRepointedReplica(snapshot, preparing)) {
+            return abort(
+                    snapshot,
+                    "the commits of " + group.primary() + " need the acks of " + preparing.repointedReplica());
+        }
         boolean timedOut = snapshot.phaseNanos()
                 >= Nanos.ofMillis(snapshot.settings().waits().drainTimeoutMillis());
         MemberReport report = lastReport.report();
@@ -158,6 +163,22 @@ public final class CatchUpRules {
                         && (evacuation.stage() == Evacuation.Stage.EVACUATING
                                 || evacuation.stage() == Evacuation.Stage.FAILING_BACK));
         return siteMoves ? "it would hold up the evacuation or failback of a site" : null;
+    }
+
+    /** True if commits are blocked, because too few of the other sync replicas still receive from the primary. */
+    private static boolean needsRepointedReplica(GroupSnapshot snapshot, Phase.Preparing preparing) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        long others = group.syncReplicas().stream()
+                .map(Member::name)
+                .filter(replica -> !replica.equals(preparing.repointedReplica())
+                        && replicatesFrom(snapshot, replica, group.primaryMember()))
+                .count();
+        return preparing.repointedReplica() != null
+                && others < group.requiredAcks()
+                && primary != null
+                && primary.blockedNanos(primary.arrivedNanos())
+                        >= snapshot.settings().waits().cutOffDelayNanos();
     }
 
     private static boolean replicatesFrom(GroupSnapshot snapshot, String replica, Member source) {

@@ -186,7 +186,10 @@ public final class SwitchoverInitiator {
             GroupSnapshot snapshot, String candidate, String actor, String reason) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
-        boolean hasSpareAcks = primary != null && primary.report().syncReplicas() > group.requiredAcks();
+        // The primary still counts replicas that have been told to stop their acks.
+        boolean hasSpareAcks = primary != null
+                && primary.report().syncReplicas() > group.requiredAcks()
+                && group.syncReplicas().size() > group.requiredAcks();
         String site = group.member(candidate).site();
         boolean remoteOnly = SyncSetPlanner.appliesTo(group) && SyncSetPlanner.prefersRemote(snapshot);
         ReceivedReport candidateReport = snapshot.reportOf(candidate);
