@@ -133,8 +133,17 @@ final class SimServer extends SimProcess {
     /** When a commit last completed, or a fence ended. */
     private long committedAt;
 
-    /** For MariaDB: the agent's durable record of the commits that succeeded without an ack. */
+    /** The agent's durable record of the commits that succeeded without an ack. */
     private String cancelledUpTo = "";
+
+    /** True from a primary's shutdown until its next probe, whose position then replaces that record. */
+    private boolean cancelledIncomplete;
+
+    /** When the last shutdown has closed all connections; 0 if the process has crashed instead. */
+    private long closedNanos;
+
+    /** True while the receiver waits for disk space. It keeps its connection, and no statement can stop it. */
+    private boolean diskFull;
 
     /**
      * The agent's durable record behind {@link AckStatus#unackedUpTo}.
@@ -646,9 +655,48 @@ final class SimServer extends SimProcess {
 
     /** Kills the server process. Messages that it has already sent are still delivered. */
     void crash(String reason) {
+        exit(reason, 0);
+    }
+
+    /**
+     * Shuts a SQL server down under the eyes of its agent, as {@code ShutdownGuard} describes.
+     *
+     * @param closingNanos for how long the server still has connections
+     */
+    void shutDown(long closingNanos) {
+        boolean guarded = writable && effectiveRequiredAcks() > 0;
+        boolean stalled = waitingMillis() >= 100;
+        boolean outlasts = isMysql() ? attached() != requiredAcks - 1 : waitingMillis() >= 400;
+        if (committing || (stalled && (!guarded || outlasts))) {
+            crash("killed in its shutdown");
+            return;
+        }
+        while (!pendingCommits.isEmpty()) {
+            if (stalled) {
+                pendingCommits.peek().transactions().forEach(t -> group.world.invariants.onCancelled(this, t));
+            }
+            commit(false, false);
+        }
+        cancelledUpTo = stalled ? appliedText() : cancelledUpTo;
+        cancelledIncomplete |= guarded;
+        boundaryOutdated |= guarded;
+        exit("shut down", closingNanos);
+    }
+
+    /** Fills or frees the disk of a replica. The receiver has lost its place in the stream meanwhile. */
+    void setDiskFull(boolean full) {
+        if (diskFull && !full && isUp()) {
+            disconnectReceiver();
+        }
+        diskFull = full;
+    }
+
+    private void exit(String reason, long closingNanos) {
         if (!isUp()) {
             return;
         }
+        closedNanos = closingNanos == 0 ? 0 : eventQueue.now() + closingNanos;
+        diskFull = false;
         group.world.eventQueue.log("server " + name + " exited: " + reason);
         String exitedInstance = instance();
         unacknowledgedAtCrash = pendingCommits.stream()
@@ -664,7 +712,8 @@ final class SimServer extends SimProcess {
         starting = false;
         writable = false;
         Consumer<String> listener = exitListener;
-        if (listener != null) {
+        // A shutdown may go on for minutes, so only the probes report it.
+        if (listener != null && closingNanos == 0) {
             listener.accept(exitedInstance);
         }
     }
@@ -793,7 +842,7 @@ final class SimServer extends SimProcess {
 
     private void connect() {
         SimServer from = group.serverAt(source);
-        if (from == null) {
+        if (from == null || diskFull) {
             return;
         }
         long thisAttempt = ++attempt;
@@ -946,7 +995,7 @@ final class SimServer extends SimProcess {
     }
 
     private void receive(BinlogDump from, long transaction, int index) {
-        if (dump != from) {
+        if (dump != from || diskFull) {
             return;
         }
         sourceLastSeenNanos = eventQueue.now();
@@ -1382,6 +1431,10 @@ final class SimServer extends SimProcess {
     }
 
     void seal(Callback callback) {
+        if (diskFull) {
+            callback.complete("timed out");
+            return;
+        }
         offline &= isMysql();
         flushed = Set.copyOf(relayLog);
         keepStopped(ReplicationThreads.NONE);
@@ -1414,6 +1467,7 @@ final class SimServer extends SimProcess {
     }
 
     void enableWrites(long epoch, int acks) {
+        setDiskFull(false);
         clearTampering();
         if (brokenApplier) {
             // Promotion discards the relay log, including the transactions that could not be applied.
@@ -1489,6 +1543,15 @@ final class SimServer extends SimProcess {
     }
 
     void follow(FollowRequest request, Callback callback) {
+        if (diskFull) {
+            if (!request.sendsAcks()) {
+                semiSync = false;
+                disconnectReceiver();
+            }
+            callback.complete("timed out");
+            return;
+        }
+        cancelledIncomplete = false;
         ReplicationThreads kept = request.keepStopped().intersect(stoppedThreads());
         keepStopped(kept);
         replicatedSinceStart = true;
@@ -1664,7 +1727,12 @@ final class SimServer extends SimProcess {
 
     /** The current observation of the running server. */
     Observation probe() {
-        ServerStatus status = new ServerStatus(ServerState.RUNNING, "", instance(), serverId, "1", writable);
+        ServerState state = diskFull ? ServerState.BLOCKED : ServerState.RUNNING;
+        ServerStatus status = new ServerStatus(state, "", instance(), serverId, "1", writable);
+        if (cancelledIncomplete) {
+            cancelledIncomplete = false;
+            cancelledUpTo = appliedText();
+        }
         if (unsupportedVersion) {
             lastRunning = Observation.ofUnsupportedVersion(status, "Its version is too new.");
             return lastRunning;
@@ -1725,6 +1793,13 @@ final class SimServer extends SimProcess {
     Observation probeProcess() {
         ServerState state = !isUp() ? ServerState.DEAD : starting ? ServerState.STARTING : ServerState.HUNG;
         Observation last = lastRunning;
+        if (last != null && !isUp() && closedNanos > 0) {
+            Observation stopping = last.withCancelledUpTo(cancelledUpTo);
+            return eventQueue.now() < closedNanos
+                    ? stopping.withState(ServerState.STOPPING, "connection refused", -1)
+                    : stopping.withState(ServerState.DEAD, "it is shutting down", -1)
+                            .withCause(StateCause.SHUTDOWN);
+        }
         String detail = !isUp() ? "connection refused" : starting ? "still starting" : "probe timed out";
         return last == null
                 ? Observation.ofState(state, detail, instance())

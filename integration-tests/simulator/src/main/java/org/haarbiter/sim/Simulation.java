@@ -57,11 +57,20 @@ public final class Simulation {
         /** {@link PlannedStopFaults}. */
         PLANNED_STOPS(10, 40),
         /** {@link QueryTimeoutFaults}. */
-        QUERY_TIMEOUTS(12, 20);
+        QUERY_TIMEOUTS(12, 20),
+        /** {@link ServerStateFaults}. */
+        SERVER_STATES(6, 20);
 
         /** The faults that need no operator, neither to inject them nor to recover. */
-        private static final Set<ExtraFaults> UNATTENDED =
-                EnumSet.of(PROBES, EARLY_DETECTION, ISOLATION, REPLICA_EXITS, BUSY_SERVERS, POWER_LOSS, QUERY_TIMEOUTS);
+        private static final Set<ExtraFaults> UNATTENDED = EnumSet.of(
+                PROBES,
+                EARLY_DETECTION,
+                ISOLATION,
+                REPLICA_EXITS,
+                BUSY_SERVERS,
+                POWER_LOSS,
+                QUERY_TIMEOUTS,
+                SERVER_STATES);
 
         final int firstSeed;
         final int step;
@@ -315,6 +324,9 @@ public final class Simulation {
         }
         if (extras.contains(ExtraFaults.QUERY_TIMEOUTS) && world.config.kind() == ReplicationProtocol.MARIADB) {
             new QueryTimeoutFaults(world, faults, random.split("query timeouts")).start();
+        }
+        if (extras.contains(ExtraFaults.SERVER_STATES) && world.config.kind().gtidBased()) {
+            new ServerStateFaults(world, random.split("server states")).start();
         }
         if (world.rebuildsAutomatically()) {
             new RebuildFaults(world, faults, random.split("rebuild-faults")).start();
