@@ -56,7 +56,7 @@ public final class ShutdownGuard {
     private final Supplier<WaitingCommits> waitingCommits;
     private String stoppingInstance = "";
 
-    /** True if the shutdown has completed stalled commits, which a replica may still be receiving. */
+    /** True if nothing keeps the shutdown from acknowledging stalled commits. A replica may still receive them. */
     private boolean commitsCompleted;
 
     public ShutdownGuard(LocalServer local, Supplier<WaitingCommits> waitingCommits) {
@@ -102,15 +102,16 @@ public final class ShutdownGuard {
         }
         stoppingInstance = server.instance();
         boolean stalled = last.waitingMillis() > 0;
-        boolean killed = stalled && waitingCommits.get().outlastShutdown(last) && kill(server);
+        boolean stillWait = stalled && waitingCommits.get().outlastShutdown(last);
+        boolean killed = stillWait && kill(server);
         // A fence has disconnected the clients.
         boolean tellsClients = !killed && last.writable();
-        commitsCompleted = tellsClients && stalled;
+        commitsCompleted = tellsClients && stalled && !(stillWait && local.canResetConnections());
         if (tellsClients) {
             ReplicationProtocol protocol = local.dialect().capabilities().protocol();
             Position logged = protocol.parse(last.received())
                     .union(protocol.parse(last.ackStatus().waitingCommits()));
-            waitingCommits.get().onShutdown(stalled ? logged : null);
+            waitingCommits.get().onShutdown(commitsCompleted ? logged : null);
         }
     }
 
