@@ -1095,6 +1095,6 @@ final class MutantCatalog {
             scenarioMutant(
                     "a switchover repoints the last acknowledging replica",
                     master("rules/switchover/SwitchoverInitiator"),
-                    "&& group.syncReplicas().size() > group.requiredAcks()",
+                    "&& acknowledging > group.requiredAcks()",
                     ""));
 }

@@ -8,6 +8,7 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.RuleSettings;
 import org.haarbiter.master.core.rules.acks.SyncSetPlanner;
 import org.haarbiter.master.core.rules.verdict.Verdict;
 import org.haarbiter.master.core.rules.verdict.Verdict.Fire;
@@ -269,18 +270,23 @@ public final class SyncSetRule {
     }
 
     /**
-     * True if the replica's probes of the primary's host have failed recently. Stand-ins stay meanwhile, or each flap
-     * of the link would stall the commits again.
+     * True if the replica has only recently returned from an outage that its probes or its heartbeats have shown.
+     * Stand-ins stay meanwhile, or each flap of the link would stall the commits again.
      */
     private boolean isLinkUnstable(Member replica) {
         ReceivedReport lastReport = snapshot.reportOf(replica.name());
         if (lastReport == null) {
             return false;
         }
-        long changedNanos = lastReport.sinceNanos(MemberClock.PRIMARY_UNREACHABLE);
-        return changedNanos > Math.max(lastReport.sinceNanos(MemberClock.FIRST_SEEN), snapshot.phaseSinceNanos())
-                && snapshot.nowNanos() - changedNanos
-                        < Nanos.ofMillis(snapshot.settings().waits().syncReplicaTimeoutMillis());
+        RuleSettings.Waits waits = snapshot.settings().waits();
+        long startNanos = Math.max(lastReport.sinceNanos(MemberClock.FIRST_SEEN), snapshot.phaseSinceNanos());
+        long probedNanos = lastReport.sinceNanos(MemberClock.PRIMARY_UNREACHABLE);
+        long changedNanos = Math.max(probedNanos, lastReport.sinceNanos(MemberClock.SOURCE));
+        boolean hadOutage = probedNanos > startNanos
+                || snapshot.maxGapNanos().getOrDefault(replica.name(), 0L) >= waits.cutOffDelayNanos();
+        return hadOutage
+                && changedNanos > startNanos
+                && snapshot.nowNanos() - changedNanos < Nanos.ofMillis(waits.syncReplicaTimeoutMillis());
     }
 
     private boolean isReady(Member replica) {

@@ -186,10 +186,13 @@ public final class SwitchoverInitiator {
             GroupSnapshot snapshot, String candidate, String actor, String reason) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
+        long acknowledging = group.syncReplicas().stream()
+                .filter(replica -> SyncSetPlanner.isReplicating(snapshot, replica))
+                .count();
         // The primary still counts replicas that have been told to stop their acks.
         boolean hasSpareAcks = primary != null
                 && primary.report().syncReplicas() > group.requiredAcks()
-                && group.syncReplicas().size() > group.requiredAcks();
+                && acknowledging > group.requiredAcks();
         String site = group.member(candidate).site();
         boolean remoteOnly = SyncSetPlanner.appliesTo(group) && SyncSetPlanner.prefersRemote(snapshot);
         ReceivedReport candidateReport = snapshot.reportOf(candidate);
