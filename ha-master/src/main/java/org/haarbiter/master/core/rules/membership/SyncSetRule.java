@@ -270,7 +270,7 @@ public final class SyncSetRule {
     }
 
     /**
-     * True if the replica has only recently returned from an outage that its probes or its heartbeats have shown.
+     * True if the replica has recently reconnected, or its probes of the primary's host have recently failed.
      * Stand-ins stay meanwhile, or each flap of the link would stall the commits again.
      */
     private boolean isLinkUnstable(Member replica) {
@@ -280,12 +280,10 @@ public final class SyncSetRule {
         }
         RuleSettings.Waits waits = snapshot.settings().waits();
         long startNanos = Math.max(lastReport.sinceNanos(MemberClock.FIRST_SEEN), snapshot.phaseSinceNanos());
-        long probedNanos = lastReport.sinceNanos(MemberClock.PRIMARY_UNREACHABLE);
-        long changedNanos = Math.max(probedNanos, lastReport.sinceNanos(MemberClock.SOURCE));
-        boolean hadOutage = probedNanos > startNanos
-                || snapshot.maxGapNanos().getOrDefault(replica.name(), 0L) >= waits.cutOffDelayNanos();
-        return hadOutage
-                && changedNanos > startNanos
+        long changedNanos = Math.max(
+                lastReport.sinceNanos(MemberClock.PRIMARY_UNREACHABLE), lastReport.sinceNanos(MemberClock.SOURCE));
+        // Every replica connects after an adoption or a switch.
+        return changedNanos > startNanos + waits.standInDelayNanos()
                 && snapshot.nowNanos() - changedNanos < Nanos.ofMillis(waits.syncReplicaTimeoutMillis());
     }
 
