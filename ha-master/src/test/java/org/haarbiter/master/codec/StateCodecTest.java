@@ -126,7 +126,7 @@ class StateCodecTest {
                 new SwitchEntries.SwitchCompleted("g", 1, new TreeMap<>(Map.of("promoted", 12L)), 2),
                 new DnsEntries.DnsPublished("g", 1, new TreeMap<>(Map.of("promoted", 12L)), 3),
                 new MemberEntries.MemberJoined("g", 1, member("c", 3), "covered", "saved", 4),
-                new PolicyEntries.CommitsCancelled(
+                new PolicyEntries.UnreplicatedCommits(
                         "g", 1, "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-7", "a session was killed", 5),
                 new PolicyEntries.UnmanagedAcksChanged("g", 1, "10.0.0.9", "it acknowledges", 5),
                 new PolicyEntries.RequiredAcksChanged("g", 1, 2, "said so", 5),

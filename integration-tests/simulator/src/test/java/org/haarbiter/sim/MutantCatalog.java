@@ -655,7 +655,7 @@ final class MutantCatalog {
                     ExtraFaults.QUERY_TIMEOUTS,
                     "a cancelled commit does not enter the minimum position",
                     LOST_WRITE,
-                    master("rules/acks/CancelledCommitsRule"),
+                    master("rules/acks/UnreplicatedCommitsRule"),
                     "if (group.parsedMinPosition().covers(cancelled)) {",
                     "if (cancelled != null) {"),
             mutant(
@@ -1084,9 +1084,9 @@ final class MutantCatalog {
                     "false"),
             scenarioMutant(
                     "a replica that lacks an imported dump is promoted as lossless",
-                    master("rules/selection/LosslessProof"),
-                    "if (lackImport(snapshot, sealed)) {",
-                    "if (false) {"),
+                    master("rules/acks/UnreplicatedCommitsRule"),
+                    "&& hasUnloggedImport(snapshot)",
+                    "&& false"),
             scenarioMutant(
                     "the only copy of an imported dump is rebuilt",
                     master("rules/membership/RebuildRules"),

@@ -3,9 +3,9 @@ package org.haarbiter.master.core.rules;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.haarbiter.master.core.observed.GroupSnapshot;
-import org.haarbiter.master.core.rules.acks.CancelledCommitsRule;
 import org.haarbiter.master.core.rules.acks.SemiSyncRules;
 import org.haarbiter.master.core.rules.acks.UnmanagedAcksRule;
+import org.haarbiter.master.core.rules.acks.UnreplicatedCommitsRule;
 import org.haarbiter.master.core.rules.adoption.AdoptionRule;
 import org.haarbiter.master.core.rules.adoption.LogRecovery;
 import org.haarbiter.master.core.rules.adoption.TransitionRules;
@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
  *   <li>{@link #ADOPT}, {@link #LOG_OUTDATED} and {@link #RELEASE} come first: they decide whether these masters may
  *       act at all.
  *   <li>What weakens the lossless proof is logged before the proof is used: {@link #UNMANAGED_ACKS} and
- *       {@link #COMMITS_CANCELLED} before any selection, and {@link #ACKS_DRIFTED} before the failover of a steady
+ *       {@link #UNREPLICATED_COMMITS} before any selection, and {@link #ACKS_DRIFTED} before the failover of a steady
  *       group.
  *   <li>{@link #SHARD_ELECTED} precedes {@link #SHARD_ELECTION}, so that no election starts after one has succeeded.
  *   <li>{@link #REBUILD_STOPPED} precedes the rules that block for a switch or a pause, because both must stop a
@@ -67,10 +67,10 @@ public enum Rule {
             "When a semi-sync client outside the group may acknowledge commits, the log records it; no failover is lossless until that client has left and the replicas have caught up.",
             Scope.NOT_SHARDS,
             UnmanagedAcksRule::check),
-    COMMITS_CANCELLED(
-            "When a primary has completed commits without an ack, in its shutdown or because a MariaDB client cancelled one, the log records its position; only a member that has this position is promoted.",
+    UNREPLICATED_COMMITS(
+            "When a primary has completed commits without an ack, in its shutdown or because a MariaDB client cancelled one, or has imported a dump without logging it, the log records its position; only a member that has this position is promoted.",
             Scope.NOT_SHARDS,
-            CancelledCommitsRule::check),
+            UnreplicatedCommitsRule::check),
     SERVER_KILLED(
             "When an agent, its stop hook or its watchdog has killed a server, the audit log records the reason.",
             ServerKillRule::check),

@@ -97,13 +97,13 @@ public final class PolicyEntries {
     }
 
     /**
-     * The primary has completed commits without their acks, so every later candidate must have them. It applies in any
-     * phase, as {@link UnmanagedAcksChanged} does.
+     * The primary has completed commits without their acks or without logging them, so every later candidate must have
+     * them. It applies in any phase, as {@link UnmanagedAcksChanged} does.
      *
      * @param position a GTID set that contains those commits
      */
-    @LogEntry.Kind("commits-cancelled")
-    public record CommitsCancelled(String group, long epoch, String position, String evidence, long timestampMillis)
+    @LogEntry.Kind("unreplicated-commits")
+    public record UnreplicatedCommits(String group, long epoch, String position, String evidence, long timestampMillis)
             implements AtEpoch {
         @Override
         public GroupChange change(Group current, ClusterState state, long index) {

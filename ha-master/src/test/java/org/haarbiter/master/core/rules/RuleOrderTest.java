@@ -44,7 +44,7 @@ class RuleOrderTest {
 
     @Test
     void weakenedProofIsLoggedBeforeItIsUsed() {
-        assertBefore(Set.of(Rule.UNMANAGED_ACKS, Rule.COMMITS_CANCELLED), SWITCH_STEPS);
+        assertBefore(Set.of(Rule.UNMANAGED_ACKS, Rule.UNREPLICATED_COMMITS), SWITCH_STEPS);
         assertBefore(Set.of(Rule.ACKS_DRIFTED), PRIMARY_FAILURES);
     }
 

@@ -13,8 +13,8 @@ import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.acks.IsolationCheck;
 import org.haarbiter.master.core.rules.acks.UnmanagedAcksRule;
+import org.haarbiter.master.core.rules.acks.UnreplicatedCommitsRule;
 import org.haarbiter.master.core.rules.selection.CandidateFilter;
-import org.haarbiter.master.core.rules.selection.LosslessProof;
 import org.haarbiter.master.core.rules.selection.RecoveryAdvice;
 import org.haarbiter.master.core.rules.verdict.Remedy;
 import org.haarbiter.master.core.state.Group;
@@ -201,11 +201,9 @@ public record Readiness(
     /** Replicas that are not receiving may only be far behind, and have problems of their own. */
     private static boolean hasUnreplicatedImport(GroupSnapshot snapshot) {
         ReceivedReport primary = snapshot.healthyPrimary();
-        List<ReceivedReport> replicas = snapshot.runningReplicas();
         return primary != null
-                && snapshot.adopted().isLosslessByAcks()
-                && LosslessProof.lackImport(snapshot, replicas)
-                && replicas.stream()
+                && UnreplicatedCommitsRule.hasUnloggedImport(snapshot)
+                && snapshot.runningReplicas().stream()
                         .anyMatch(replica -> replica.report().receiving()
                                 && snapshot.probedAfter(primary.sinceNanos(MemberClock.PURGED), replica));
     }

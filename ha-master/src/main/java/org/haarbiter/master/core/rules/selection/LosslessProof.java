@@ -43,30 +43,11 @@ public final class LosslessProof {
                     + " required replicas have reported all writes that they acknowledged"
                     + describeUncounted(snapshot, sealed);
         }
-        if (lackImport(snapshot, sealed)) {
-            return group.primary()
-                    + " has transactions that are in no binary log and on no replica, as after the import"
-                    + " of a dump";
-        }
         String ahead = outOfSyncAndAhead(
                 snapshot, sealed.stream().map(ReceivedReport::received).toList());
         return ahead != null
                 ? ahead + " is out of sync, but may have acknowledged writes that no sealed replica has"
                 : UnmanagedAcksRule.proofGap(snapshot);
-    }
-
-    /**
-     * True if there are replicas, and each lacks transactions that the primary has purged. W replicas get whatever the
-     * primary logs long before a purge, so these were never logged: a dump sets them with {@code gtid_purged}.
-     */
-    public static boolean lackImport(GroupSnapshot snapshot, List<ReceivedReport> replicas) {
-        ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
-        return primary != null
-                && !replicas.isEmpty()
-                && replicas.stream()
-                        .allMatch(replica ->
-                                replica.report().protocol() == primary.report().protocol()
-                                        && replica.missesPurgedFrom(primary));
     }
 
     private static String describeUncounted(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
