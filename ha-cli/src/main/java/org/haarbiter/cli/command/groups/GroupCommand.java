@@ -30,7 +30,7 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "group",
-        description = "Lists, shows, configures, moves and deletes groups.",
+        description = "Lists, shows, configures and deletes groups.",
         subcommands = {
             GroupCommand.ListAll.class,
             GroupCommand.Show.class,
