@@ -56,7 +56,7 @@ public final class ShutdownGuard {
     private final Supplier<WaitingCommits> waitingCommits;
     private String stoppingInstance = "";
 
-    /** True if nothing keeps the shutdown from acknowledging stalled commits. A replica may still receive them. */
+    /** True if the shutdown has completed stalled commits, which a replica may still be receiving. */
     private boolean commitsCompleted;
 
     public ShutdownGuard(LocalServer local, Supplier<WaitingCommits> waitingCommits) {
@@ -106,12 +106,12 @@ public final class ShutdownGuard {
         boolean killed = stillWait && kill(server);
         // A fence has disconnected the clients.
         boolean tellsClients = !killed && last.writable();
-        commitsCompleted = tellsClients && stalled && !(stillWait && local.canResetConnections());
+        commitsCompleted = tellsClients && stalled && !stillWait;
         if (tellsClients) {
             ReplicationProtocol protocol = local.dialect().capabilities().protocol();
             Position logged = protocol.parse(last.received())
                     .union(protocol.parse(last.ackStatus().waitingCommits()));
-            waitingCommits.get().onShutdown(commitsCompleted ? logged : null);
+            waitingCommits.get().onShutdown(stalled ? logged : null);
         }
     }
 
