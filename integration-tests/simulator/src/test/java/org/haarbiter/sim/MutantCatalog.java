@@ -1085,8 +1085,8 @@ final class MutantCatalog {
             scenarioMutant(
                     "a replica that lacks an imported dump is promoted as lossless",
                     master("rules/acks/UnreplicatedCommitsRule"),
-                    "&& hasUnloggedImport(snapshot)",
-                    "&& false"),
+                    "if (hasUnloggedImport(snapshot)",
+                    "if (false"),
             scenarioMutant(
                     "the only copy of an imported dump is rebuilt",
                     master("rules/membership/RebuildRules"),

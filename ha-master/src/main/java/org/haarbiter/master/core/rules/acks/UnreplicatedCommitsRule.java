@@ -18,27 +18,31 @@ import org.haarbiter.master.core.state.PolicyEntries.UnreplicatedCommits;
  * so they enter the minimum position. Stateless.
  */
 public final class UnreplicatedCommitsRule {
+    private static final String NOTHING_KNOWN = "no commit is known to have succeeded without its ack";
+
     private UnreplicatedCommitsRule() {}
 
     /** {@code Rule.UNREPLICATED_COMMITS}. */
     public static Verdict check(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
+        // A candidate's report may still have the record of an earlier epoch, whose loss an operator has accepted, or
+        // errant transactions that the next candidate does not need.
+        if (primary == null
+                || !group.isLosslessByAcks()
+                || (group.phase() instanceof Phase.Promoting && primary.report().writableEpoch() != group.epoch())) {
+            return new Skip(NOTHING_KNOWN);
+        }
         // The group's own writes and the minimum position are protected already.
-        if (primary != null
-                && hasUnloggedImport(snapshot)
+        if (hasUnloggedImport(snapshot)
                 && !group.committedPart(primary.purged()).covers(primary.purged())) {
             return require(
                     snapshot,
                     primary.purged(),
                     group.primary() + " has transactions that are in no binary log, as after the import of a dump");
         }
-        // A candidate's report may still have the record of an earlier epoch, whose loss an operator has accepted.
-        if (primary == null
-                || primary.report().ackStatus().cancelledUpTo().isEmpty()
-                || !group.isLosslessByAcks()
-                || (group.phase() instanceof Phase.Promoting && primary.report().writableEpoch() != group.epoch())) {
-            return new Skip("no commit is known to have succeeded without its ack");
+        if (primary.report().ackStatus().cancelledUpTo().isEmpty()) {
+            return new Skip(NOTHING_KNOWN);
         }
         Position cancelled = group.committedPart(primary.cancelledUpTo());
         if (group.parsedMinPosition().covers(cancelled)) {
