@@ -1070,8 +1070,8 @@ final class MutantCatalog {
             scenarioMutant(
                     "a stall alone moves the acks into one site",
                     master("rules/membership/SyncSetRule"),
-                    "&& !(isStalled() && isCutOff(replica))",
-                    "&& !isStalled()"),
+                    "|| snapshot.isSilent(member.name())",
+                    "|| true"),
             scenarioMutant(
                     "a stand-in leaves at each flap of the link",
                     master("rules/membership/SyncSetRule"),
