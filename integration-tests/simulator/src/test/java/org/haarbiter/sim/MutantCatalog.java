@@ -773,8 +773,8 @@ final class MutantCatalog {
             scenarioMutant(
                     "a primary that exits before it drops its acks must return with its waiting commits",
                     master("observed/HighWaterMarks"),
-                    "markOf(group, received, true)",
-                    "markOf(group, received, tracked.acksUnlogged)"),
+                    "markOf(group, received, tracked.mark, true)",
+                    "markOf(group, received, tracked.mark, tracked.acksUnlogged)"),
             scenarioMutant(
                     "masters without a log reject an original for ever if its clone reports first",
                     master("observed/HeartbeatFilter"),
@@ -1096,5 +1096,10 @@ final class MutantCatalog {
                     "a switchover repoints the last acknowledging replica",
                     master("rules/switchover/SwitchoverInitiator"),
                     "&& acknowledging > group.requiredAcks()",
-                    ""));
+                    ""),
+            scenarioMutant(
+                    "a MariaDB primary's commits in progress count as restored away",
+                    master("rules/selection/LosslessProof"),
+                    "keepsCommits ? mark.completed() : mark.applied()",
+                    "mark.applied()"));
 }

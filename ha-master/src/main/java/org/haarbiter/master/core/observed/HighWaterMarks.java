@@ -23,6 +23,8 @@ public final class HighWaterMarks {
      * @param received includes every write that the member was known to have acknowledged. A crash can lose the
      *     unapplied part
      * @param applied the part that survives a crash of a durable server
+     * @param completed the same without a MariaDB primary's commits that may have been in progress, which its crash
+     *     recovery removes. It may lack the writes since the report before
      * @param unackedUpTo the reported {@link org.haarbiter.common.model.report.AckStatus#unackedUpTo} if the member
      *     required acks and cannot have stopped that unreported: it has exited, or the log had yet to record those
      *     acks. Otherwise empty
@@ -33,6 +35,7 @@ public final class HighWaterMarks {
             String instance,
             Position received,
             Position applied,
+            Position completed,
             String unackedUpTo,
             long writableEpoch,
             long arrivedNanos) {}
@@ -99,7 +102,7 @@ public final class HighWaterMarks {
                     && !(exited && !received.received().isEmpty())) {
                 return confirmed ? received : received.withData(received.data().unverified());
             }
-            tracked = new TrackedMember(markOf(group, received, false));
+            tracked = new TrackedMember(markOf(group, received, null, false));
             members.put(member, tracked);
         }
         if (report.state() == ServerState.RUNNING) {
@@ -109,7 +112,7 @@ public final class HighWaterMarks {
                 && report.instance().equals(tracked.mark.instance())
                 && tracked.belowSinceNanos == null
                 && received.received().covers(tracked.mark.received())) {
-            tracked.mark = markOf(group, received, true);
+            tracked.mark = markOf(group, received, tracked.mark, true);
             tracked.verified |= confirmed;
             tracked.exited = true;
         }
@@ -160,12 +163,12 @@ public final class HighWaterMarks {
         // A restarted Redis server's position replaces the mark only once the server is part of the group's history
         // again.
         if (!report.protocol().resyncsAutomatically() || received.data().isComplete()) {
-            tracked.mark = markOf(group, received, tracked.acksUnlogged);
+            tracked.mark = markOf(group, received, tracked.mark, tracked.acksUnlogged);
             tracked.exited = false;
         }
     }
 
-    private static Mark markOf(Group group, ReceivedReport received, boolean keepsAcks) {
+    private Mark markOf(Group group, ReceivedReport received, @Nullable Mark previous, boolean keepsAcks) {
         MemberReport report = received.report();
         // Even for a complete replica: after another restart, its agent reports the same prior position again. A
         // promoted process has begun a history of its own.
@@ -175,13 +178,29 @@ public final class HighWaterMarks {
                 : report.data().prior().position();
         Position position =
                 prior.isEmpty() ? received.received() : report.protocol().parse(prior);
+        Position applied = prior.isEmpty() ? received.applied() : position;
         return new Mark(
                 report.instance(),
                 position,
-                prior.isEmpty() ? received.applied() : position,
+                applied,
+                previous == null ? applied : completedPart(received, applied, previous),
                 keepsAcks && report.requiredAcks() > 0 ? report.ackStatus().unackedUpTo() : "",
                 report.writableEpoch(),
                 received.arrivedNanos());
+    }
+
+    /** A commit has completed once a later report shows others after it, or a running server has long been idle. */
+    private Position completedPart(ReceivedReport received, Position applied, Mark previous) {
+        MemberReport report = received.report();
+        if (!report.protocol().positionHasWaitingCommits() || !report.instance().equals(previous.instance())) {
+            return applied;
+        }
+        if (!previous.applied().covers(applied)) {
+            return previous.applied();
+        }
+        boolean idle = report.state() == ServerState.RUNNING
+                && received.arrivedNanos() - received.sinceNanos(MemberClock.APPLIED) >= heartbeatTimeoutNanos;
+        return idle ? applied : previous.completed();
     }
 
     private static boolean reachesMark(Group group, ReceivedReport received, Mark mark) {

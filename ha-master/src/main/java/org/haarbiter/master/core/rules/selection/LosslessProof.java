@@ -137,13 +137,12 @@ public final class LosslessProof {
                 continue;
             }
             // A primary's commits begin to wait before the log records that.
-            boolean hadWaitingCommits = name.equals(group.primary())
-                    && !mark.unackedUpTo().isEmpty()
-                    && !mayHaveLostCommits(group, lastReport);
+            boolean keepsCommits = name.equals(group.primary()) && !mayHaveLostCommits(group, lastReport);
+            boolean hadWaitingCommits = keepsCommits && !mark.unackedUpTo().isEmpty();
             boolean covered = hadWaitingCommits
                     ? withRolledBackCommits(group, position, all)
                             .covers(group.acknowledgedPart(group.protocol().parse(mark.unackedUpTo())))
-                    : position.covers(group.acknowledgedPart(mark.applied()));
+                    : position.covers(group.acknowledgedPart(keepsCommits ? mark.completed() : mark.applied()));
             if (!covered) {
                 return false;
             }
