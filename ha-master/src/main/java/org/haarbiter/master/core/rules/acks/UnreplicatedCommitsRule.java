@@ -26,15 +26,16 @@ public final class UnreplicatedCommitsRule {
     public static Verdict check(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
-        // A candidate's report may still have the record of an earlier epoch, whose loss an operator has accepted, or
-        // errant transactions that the next candidate does not need.
+        // A candidate's report may still have the record of an earlier epoch, whose loss an operator has accepted.
         if (primary == null
                 || !group.isLosslessByAcks()
                 || (group.phase() instanceof Phase.Promoting && primary.report().writableEpoch() != group.epoch())) {
             return new Skip(NOTHING_KNOWN);
         }
-        // The group's own writes and the minimum position are protected already.
+        // The next candidate does not need the errant transactions of one that never wrote. The group's own writes and
+        // the minimum position are protected already.
         if (hasUnloggedImport(snapshot)
+                && group.primary().equals(group.history().writerHistory().lastWritable())
                 && !group.committedPart(primary.purged()).covers(primary.purged())) {
             return require(
                     snapshot,
