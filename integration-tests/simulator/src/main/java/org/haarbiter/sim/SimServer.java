@@ -22,6 +22,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.ReplicationOffset;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.AckStatus;
 import org.haarbiter.common.model.report.CheckResults;
@@ -236,6 +237,9 @@ final class SimServer extends SimProcess {
 
     /** For Redis: the position that the agent recorded before a restart from the append-only file. */
     private PriorPosition prior = PriorPosition.NONE;
+
+    /** For Redis: the position at the last probe, with the histories that earlier probes have seen. */
+    private String recordedOffset = "";
 
     /** For Redis: true if the next start loads a restored append-only file. */
     private boolean restoredFile;
@@ -531,7 +535,7 @@ final class SimServer extends SimProcess {
         if (persistence != 2) {
             prior = PriorPosition.NONE;
         } else if (caughtUp || prior.equals(PriorPosition.NONE)) {
-            prior = new PriorPosition(offset(), 0, false);
+            prior = new PriorPosition(ReplicationOffset.withAncestors(offset(), recordedOffset), 0, false);
         }
         lostMillis = persistence == 2 && (caughtUp || lostMillis == 0) && !prior.rolledBack() ? 0 : -1;
         caughtUp = false;
@@ -1736,6 +1740,9 @@ final class SimServer extends SimProcess {
         if (unsupportedVersion) {
             lastRunning = Observation.ofUnsupportedVersion(status, "Its version is too new.");
             return lastRunning;
+        }
+        if (isRedis()) {
+            recordedOffset = ReplicationOffset.withAncestors(offset(), recordedOffset);
         }
         Observation observation = new Observation(
                 status,

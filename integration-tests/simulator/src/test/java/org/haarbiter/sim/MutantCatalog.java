@@ -1101,5 +1101,10 @@ final class MutantCatalog {
                     "a MariaDB primary's commits in progress count as restored away",
                     master("rules/selection/LosslessProof"),
                     "keepsCommits ? mark.completed() : mark.applied()",
-                    "mark.applied()"));
+                    "mark.applied()"),
+            scenarioMutant(
+                    "a Redis primary counts as restored because it has forgotten its replicas' history",
+                    master("observed/ReceivedReport"),
+                    ".parse(report.data().prior().position())",
+                    ".parse(report.data().prior().withoutAncestors())"));
 }

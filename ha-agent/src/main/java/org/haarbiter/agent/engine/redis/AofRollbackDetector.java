@@ -12,6 +12,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.disk.StateFile;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.ReplicationOffset;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.PriorPosition;
 import org.haarbiter.common.model.text.ErrorText;
@@ -126,11 +127,12 @@ final class AofRollbackDetector {
         while (nanos - unflushed.getFirst().nanos() >= UNFLUSHED_NANOS) {
             flushed = unflushed.removeFirst().bytes();
         }
+        String position = ReplicationOffset.withAncestors(info.position(), before == null ? "" : before.position());
         progress = appendfsync == null
                 ? new Progress(instance, prior.position(), 0, 0, UNKNOWN, prior)
                 : new Progress(
                         instance,
-                        prior.position().isEmpty() ? info.position() : prior.position(),
+                        prior.position().isEmpty() ? position : prior.position(),
                         bytes,
                         appendfsync.equals("always") ? bytes : appendfsync.equals("everysec") ? flushed : 0,
                         generation,

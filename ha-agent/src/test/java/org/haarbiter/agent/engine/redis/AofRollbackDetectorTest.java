@@ -56,6 +56,30 @@ class AofRollbackDetectorTest {
         assertThat(runAsPrimary("three", "always")).isEqualTo(PriorPosition.NONE);
     }
 
+    private void continueHistory(String previousId, int previousOffset, String id, int offset) {
+        String role =
+                "role:master\nmaster_replid:%s\nmaster_repl_offset:%d\nmaster_replid2:%s\nsecond_repl_offset:%d\n";
+        probe("one", role.formatted(id, offset, previousId, previousOffset + 1), "always", offset);
+    }
+
+    @Test
+    void recordKeepsHistoriesThatRedisHasForgotten() {
+        runAsPrimary("one", "always");
+        continueHistory("a1", 9_000, "a2", 9_100);
+        continueHistory("a2", 9_200, "a3", 9_300);
+        continueHistory("a2", 9_200, "a3", 9_400);
+        PriorPosition prior = restart("two", 9_400);
+        assertThat(prior.position()).isEqualTo("a3:9400,a2:9200,a1:9000");
+        assertThat(prior.withoutAncestors()).isEqualTo("a3:9400,a2:9200");
+    }
+
+    @Test
+    void recordDropsHistoriesThatAreNotKnownAncestors() {
+        continueHistory("a1", 9_000, "a2", 9_100);
+        continueHistory("c2", 9_200, "c3", 9_300);
+        assertThat(restart("two", 9_300).position()).isEqualTo("c3:9300,c2:9200");
+    }
+
     @Test
     void shorterFileIsRollback() {
         runAsPrimary("one", "always");

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /**
  * A Redis position: a history's replication ID and the offset in its replication stream. Redis starts a new history at
@@ -22,6 +23,9 @@ public final class ReplicationOffset implements Position {
      * more histories than the server does.
      */
     private static final int MAX_LENGTH = 4_000;
+
+    /** The most histories that {@link #withAncestors} keeps. A primary begins one after each fence. */
+    private static final int MAX_HISTORIES = 32;
 
     /** The bytes {@code after + 1} to {@code to} of the stream of a history. The oldest part is never empty. */
     private record Part(String id, long after, long to) {}
@@ -63,6 +67,30 @@ public final class ReplicationOffset implements Position {
             previousEnd = to;
         }
         return new ReplicationOffset(parts);
+    }
+
+    /**
+     * Extends a server's position by the histories that Redis has forgotten.
+     *
+     * @param position as Redis reports it
+     * @param earlier the previous result for this server; ignored unless it contains the position's previous history
+     * @throws IllegalArgumentException if either is not a Redis position
+     */
+    public static String withAncestors(String position, String earlier) {
+        List<Part> parts = parse(position).parts;
+        if (parts.size() != 2) {
+            return position;
+        }
+        Part previous = parts.get(1);
+        List<Part> ancestors = parse(earlier).parts.stream()
+                .dropWhile(part -> !part.id().equals(previous.id()))
+                .skip(1)
+                .limit(MAX_HISTORIES - 2)
+                .toList();
+        return ancestors.stream()
+                .filter(part -> part.to() <= previous.to())
+                .map(part -> "," + part.id() + ":" + part.to())
+                .collect(Collectors.joining("", position, ""));
     }
 
     @Override

@@ -138,7 +138,7 @@ public final class HighWaterMarks {
                 && received.report().member().equals(group.primary())
                 && received.isBehind(mark.received())
                 && group.predatesSelection(mark.received())
-                && group.includesSelection(received.comparablePosition());
+                && group.includesSelection(received.positionWithAncestors());
     }
 
     private void compare(
@@ -175,7 +175,7 @@ public final class HighWaterMarks {
         boolean promoted = report.member().equals(group.primary()) && !received.wasRestarted(group);
         String prior = promoted && received.data().isComplete()
                 ? ""
-                : report.data().prior().position();
+                : report.data().prior().withoutAncestors();
         Position position =
                 prior.isEmpty() ? received.received() : report.protocol().parse(prior);
         Position applied = prior.isEmpty() ? received.applied() : position;

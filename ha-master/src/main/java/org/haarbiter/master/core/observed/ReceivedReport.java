@@ -172,15 +172,25 @@ public record ReceivedReport(
     /** The position to compare with other members' after a restart. */
     public Position comparablePosition() {
         return hasPriorPosition()
+                ? report.protocol().parse(report.data().prior().withoutAncestors())
+                : received;
+    }
+
+    /**
+     * The {@link #comparablePosition} with the histories that Redis has forgotten. It shows what this member has, but
+     * not whether another is related to it: old enough ancestors are common to all members.
+     */
+    public Position positionWithAncestors() {
+        return hasPriorPosition()
                 ? report.protocol().parse(report.data().prior().position())
                 : received;
     }
 
     /**
-     * True if the member's {@link #comparablePosition} is behind the given one by more than its agent's uncertainty.
+     * True if the member is behind the given position by more than its agent's uncertainty.
      */
     public boolean isBehind(Position other) {
-        return other.countAheadOf(comparablePosition())
+        return other.countAheadOf(positionWithAncestors())
                 > (hasPriorPosition() ? report.data().prior().slack() : 0);
     }
 

@@ -177,7 +177,7 @@ final class PositionComparison {
         if (!member.report().member().equals(group.primary())) {
             return false;
         }
-        Position own = member.comparablePosition();
+        Position own = member.positionWithAncestors();
         boolean verified = member.data().startVerified();
         // A restart resets the offset, so the mark that verifies the position must be from the selected process.
         boolean continuesOffset = verified && snapshot.positions().hasSeenWritable(group);
