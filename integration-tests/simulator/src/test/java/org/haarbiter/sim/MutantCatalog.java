@@ -1106,5 +1106,10 @@ final class MutantCatalog {
                     "a Redis primary counts as restored because it has forgotten its replicas' history",
                     master("observed/ReceivedReport"),
                     ".parse(report.data().prior().position())",
-                    ".parse(report.data().prior().withoutAncestors())"));
+                    ".parse(report.data().prior().withoutAncestors())"),
+            scenarioMutant(
+                    "a mark that a restarted Redis primary's ancestors cover shows a restore",
+                    master("observed/HighWaterMarks"),
+                    "own.covers(mark.received())",
+                    "false"));
 }

@@ -270,8 +270,13 @@ final class AofRollbackDetector {
                 current.generation(),
                 current.prior());
         return !ignoringPosition.equals(saved)
-                || current.position().isEmpty() != saved.position().isEmpty()
+                || !newestHistory(current).equals(newestHistory(saved))
                 || parse(current.position()).countAheadOf(parse(saved.position())) > MAX_UNSAVED_BYTES;
+    }
+
+    /** The replication ID; empty if there is no position. */
+    private static String newestHistory(Progress progress) {
+        return progress.position().split(":", 2)[0];
     }
 
     private static Position parse(String position) {

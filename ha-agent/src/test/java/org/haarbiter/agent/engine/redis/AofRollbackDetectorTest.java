@@ -74,6 +74,15 @@ class AofRollbackDetectorTest {
     }
 
     @Test
+    void newHistoryOfIdleServerIsSaved() {
+        continueHistory("a1", 9_000, "a2", 9_100);
+        String role =
+                "role:master\nmaster_replid:a3\nmaster_repl_offset:9114\nmaster_replid2:a2\nsecond_repl_offset:9101\n";
+        probe("one", role, "always", 9_100);
+        assertThat(restart("two", 9_100).position()).isEqualTo("a3:9114,a2:9100,a1:9000");
+    }
+
+    @Test
     void recordDropsHistoriesThatAreNotKnownAncestors() {
         continueHistory("a1", 9_000, "a2", 9_100);
         continueHistory("c2", 9_200, "c3", 9_300);

@@ -131,14 +131,17 @@ public final class HighWaterMarks {
 
     /**
      * True if a restarted Redis primary seems to be below its mark only because Redis has forgotten the mark's history:
-     * this master has missed the reports since the selection. Such a mark neither shows nor rules out a restore.
+     * this master has missed the reports since then. Such a mark neither shows nor rules out a restore.
      */
     private static boolean isObsolete(Mark mark, Group group, ReceivedReport received) {
-        return received.hasPriorPosition()
-                && received.report().member().equals(group.primary())
-                && received.isBehind(mark.received())
-                && group.predatesSelection(mark.received())
-                && group.includesSelection(received.positionWithAncestors());
+        if (!received.hasPriorPosition()
+                || !received.report().member().equals(group.primary())
+                || !received.isBehind(mark.received())) {
+            return false;
+        }
+        Position own = received.positionWithAncestors();
+        return own.covers(mark.received())
+                || (group.includesSelection(own) && group.predatesSelection(mark.received()));
     }
 
     private void compare(

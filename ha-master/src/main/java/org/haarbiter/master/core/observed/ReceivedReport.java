@@ -177,8 +177,8 @@ public record ReceivedReport(
     }
 
     /**
-     * The {@link #comparablePosition} with the histories that Redis has forgotten. It shows what this member has, but
-     * not whether another is related to it: old enough ancestors are common to all members.
+     * The {@link #comparablePosition} with the histories that Redis has forgotten. It can show that another position
+     * is older, but not that this one is current: a restored snapshot has the same ancestors.
      */
     public Position positionWithAncestors() {
         return hasPriorPosition()
@@ -187,10 +187,10 @@ public record ReceivedReport(
     }
 
     /**
-     * True if the member is behind the given position by more than its agent's uncertainty.
+     * True if the member's {@link #comparablePosition} is behind the given one by more than its agent's uncertainty.
      */
     public boolean isBehind(Position other) {
-        return other.countAheadOf(positionWithAncestors())
+        return other.countAheadOf(comparablePosition())
                 > (hasPriorPosition() ? report.data().prior().slack() : 0);
     }
 

@@ -181,7 +181,8 @@ final class PositionComparison {
         boolean verified = member.data().startVerified();
         // A restart resets the offset, so the mark that verifies the position must be from the selected process.
         boolean continuesOffset = verified && snapshot.positions().hasSeenWritable(group);
-        return (group.predatesSelection(position) && (verified || group.includesSelection(own)))
+        return own.covers(position)
+                || (group.predatesSelection(position) && (verified || group.includesSelection(own)))
                 || (continuesOffset && position.transactions() <= own.transactions());
     }
 
