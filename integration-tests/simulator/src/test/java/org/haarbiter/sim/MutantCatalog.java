@@ -1111,5 +1111,15 @@ final class MutantCatalog {
                     "a mark that a restarted Redis primary's ancestors cover shows a restore",
                     master("observed/HighWaterMarks"),
                     "own.covers(mark.received())",
-                    "false"));
+                    "false"),
+            scenarioMutant(
+                    "a lagging Redis replica hides one with newer data from a restored primary",
+                    master("rules/selection/PositionComparison"),
+                    "primary && position.transactions() > own.transactions()",
+                    "false"),
+            scenarioMutant(
+                    "a Redis replica on a forgotten history rules out the primary's restore",
+                    master("rules/selection/RestoreCheck"),
+                    "!isForgottenAncestor(other.comparablePosition(), lastReport)",
+                    "true"));
 }

@@ -145,8 +145,8 @@ final class PositionComparison {
     }
 
     /**
-     * True if another member is ahead of this restarted one. Members with unrelated histories count only if none is
-     * related, because it is then unknown which side is outdated, unless the log shows that.
+     * True if another member is ahead of this restarted one. A member with an unrelated history counts, unless that
+     * history is known to be earlier, if none is related or if its offset is higher than this primary's.
      */
     private static boolean isBehindAnother(GroupSnapshot snapshot, ReceivedReport member, List<ReceivedReport> all) {
         if (!member.hasPriorPosition()) {
@@ -157,15 +157,17 @@ final class PositionComparison {
                 .map(ReceivedReport::comparablePosition)
                 .filter(position -> position.transactions() > 1)
                 .toList();
-        List<Position> related = others.stream()
-                .filter(position -> PositionComparison.shareHistory(member.comparablePosition(), position))
-                .toList();
-        if (!related.isEmpty()) {
-            return related.stream().anyMatch(member::isBehind);
+        Position own = member.comparablePosition();
+        boolean anyRelated = others.stream().anyMatch(position -> shareHistory(own, position));
+        boolean primary = member.report().member().equals(snapshot.adopted().primary());
+        for (Position position : others) {
+            boolean suspect = !anyRelated || (primary && position.transactions() > own.transactions());
+            if (member.isBehind(position)
+                    && (shareHistory(own, position) || (suspect && !isEarlierHistory(snapshot, position, member)))) {
+                return true;
+            }
         }
-        return others.stream()
-                .filter(position -> !isEarlierHistory(snapshot, position, member))
-                .anyMatch(member::isBehind);
+        return false;
     }
 
     /**

@@ -1,6 +1,7 @@
 package org.haarbiter.master.core.rules.selection;
 
 import java.util.List;
+import java.util.Objects;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.Nanos;
@@ -61,7 +62,18 @@ final class RestoreCheck {
         boolean allReplicas = group.replicas().stream()
                 .map(Member::name)
                 .allMatch(name -> name.equals(lastReport.report().member()) || returned.contains(name));
-        return !allReplicas && (returned.isEmpty() || snapshot.phaseNanos() < RestoreCheck.RESTART_WINDOW_NANOS);
+        boolean compared = returned.stream()
+                .map(snapshot::sealedReport)
+                .filter(Objects::nonNull)
+                .anyMatch(other -> !isForgottenAncestor(other.comparablePosition(), lastReport));
+        return !allReplicas && (!compared || snapshot.phaseNanos() < RestoreCheck.RESTART_WINDOW_NANOS);
+    }
+
+    /** True if the position is so old that the member's snapshots cover it too, so it cannot show a restore. */
+    private static boolean isForgottenAncestor(Position position, ReceivedReport member) {
+        return member.hasPriorPosition()
+                && member.positionWithAncestors().covers(position)
+                && !member.comparablePosition().covers(position);
     }
 
     /**
