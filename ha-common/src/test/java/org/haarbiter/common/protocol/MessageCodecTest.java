@@ -158,7 +158,7 @@ class MessageCodecTest {
         assertRejected(
                 s -> s.getWatchdogBuilder().setWithinMillis(-1),
                 "report.watchdog.within_millis: -1 (must be 0 or more)");
-        assertRejected(s -> s.setStateValue(17), "report.state: 17 (must be 0 to 5)");
+        assertRejected(s -> s.setStateValue(17), "report.state: 17 (must be 0 to 7)");
         assertRejected(
                 s -> s.setProtocolValue(0),
                 "report.protocol: 0 (must be 1 (MySQL GTIDs), 2 (MariaDB GTIDs), 3 (Redis replication offsets), 4 (stream offsets) or 65 (Redis Cluster offsets))");
