@@ -171,20 +171,22 @@ final class PositionComparison {
     }
 
     /**
-     * True if the member is the primary, and a position of an unrelated history is known to precede its own. Redis
-     * remembers only two histories, and the end of each fence begins another, but the offset continues.
+     * True if a position of an unrelated history is known to precede the member's own. Redis remembers only two
+     * histories, and the end of each fence begins another, but the offset continues.
      */
     private static boolean isEarlierHistory(GroupSnapshot snapshot, Position position, ReceivedReport member) {
         Group group = snapshot.adopted();
+        Position own = member.positionWithAncestors();
+        if (own.covers(position)) {
+            return true;
+        }
         if (!member.report().member().equals(group.primary())) {
             return false;
         }
-        Position own = member.positionWithAncestors();
         boolean verified = member.data().startVerified();
         // A restart resets the offset, so the mark that verifies the position must be from the selected process.
         boolean continuesOffset = verified && snapshot.positions().hasSeenWritable(group);
-        return own.covers(position)
-                || (group.predatesSelection(position) && (verified || group.includesSelection(own)))
+        return (group.predatesSelection(position) && (verified || group.includesSelection(own)))
                 || (continuesOffset && position.transactions() <= own.transactions());
     }
 

@@ -140,8 +140,8 @@ public final class RecoveryAdvice {
 
     private static boolean isAhead(ReceivedReport member, ReceivedReport other) {
         return member.report().protocol() == other.report().protocol()
-                && member.received().covers(other.received())
-                && !other.received().covers(member.received());
+                && member.positionWithAncestors().covers(other.comparablePosition())
+                && !other.positionWithAncestors().covers(member.comparablePosition());
     }
 
     /** Blocks if only the promotion policy prevents the selection of one of these members; otherwise null. */

@@ -48,8 +48,8 @@ final class RestoreCheck {
 
     /**
      * True if a member that may have been restored must wait until it can be compared with the other replicas. After
-     * {@link #RESTART_WINDOW_NANOS} one other member is enough. Applies to groups whose commits do
-     * not wait for replicas.
+     * {@link #RESTART_WINDOW_NANOS} one other member is enough, unless it is on a history that this member has
+     * forgotten. Applies to groups whose commits do not wait for replicas.
      */
     static boolean awaitsComparison(GroupSnapshot snapshot, ReceivedReport lastReport) {
         if (!RestoreCheck.mayBeRestored(snapshot, lastReport, List.of())) {

@@ -78,8 +78,8 @@ public final class SelectionEntry {
         // The candidate's position before its restart stands in for the replicas that have not reported.
         Stream<ReceivedReport> replicas = snapshot.reports().values().stream()
                 .filter(replica -> compatible.contains(replica.report().member()));
-        return Stream.concat(Stream.of(candidate), replicas)
-                .map(ReceivedReport::comparablePosition)
+        return Stream.concat(
+                        Stream.of(candidate.positionWithAncestors()), replicas.map(ReceivedReport::comparablePosition))
                 .filter(position -> !position.isEmpty() && !PositionComparison.shareHistory(target, position))
                 .map(Position::toString)
                 .distinct()
