@@ -1121,5 +1121,10 @@ final class MutantCatalog {
                     "a Redis replica on a forgotten history rules out the primary's restore",
                     master("rules/selection/RestoreCheck"),
                     "!isForgottenAncestor(other.comparablePosition(), lastReport)",
-                    "true"));
+                    "true"),
+            scenarioMutant(
+                    "a Redis replica is preferred to one that has forgotten its history",
+                    master("rules/selection/PositionComparison"),
+                    "descendant.covers(own)",
+                    "false"));
 }

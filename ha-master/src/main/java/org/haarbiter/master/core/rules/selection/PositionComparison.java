@@ -152,12 +152,19 @@ final class PositionComparison {
         if (!member.hasPriorPosition()) {
             return false;
         }
+        Position own = member.comparablePosition();
+        if (all.stream()
+                .filter(other -> !other.data().lostAppliedTransactions())
+                .map(ReceivedReport::positionWithAncestors)
+                .anyMatch(descendant ->
+                        descendant.covers(own) && shareHistory(own, descendant) && member.isBehind(descendant))) {
+            return true;
+        }
         List<Position> others = all.stream()
                 .filter(other -> !other.report().member().equals(member.report().member()))
                 .map(ReceivedReport::comparablePosition)
                 .filter(position -> position.transactions() > 1)
                 .toList();
-        Position own = member.comparablePosition();
         boolean anyRelated = others.stream().anyMatch(position -> shareHistory(own, position));
         boolean primary = member.report().member().equals(snapshot.adopted().primary());
         for (Position position : others) {
