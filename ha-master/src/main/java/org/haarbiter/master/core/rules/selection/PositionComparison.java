@@ -138,10 +138,26 @@ final class PositionComparison {
      * the loss is wrong.
      */
     static boolean wasRolledBack(GroupSnapshot snapshot, ReceivedReport oldPrimary, List<ReceivedReport> sealed) {
-        return (oldPrimary.data().lostAppliedTransactions()
-                        && (oldPrimary.hasPriorPosition()
-                                || oldPrimary.report().data().lostMillis() >= 0))
-                || isBehindAnother(snapshot, oldPrimary, sealed);
+        return seemsOutdated(snapshot, oldPrimary, sealed)
+                || sealed.stream()
+                        .anyMatch(other -> continues(other, oldPrimary) && !seemsOutdated(snapshot, other, sealed));
+    }
+
+    /** True if a member has all that the restarted one has, and more, even if Redis has forgotten that history. */
+    private static boolean continues(ReceivedReport member, ReceivedReport restarted) {
+        Position descendant = member.positionWithAncestors();
+        Position own = restarted.comparablePosition();
+        return restarted.hasPriorPosition()
+                && !member.data().lostAppliedTransactions()
+                && descendant.covers(own)
+                && shareHistory(own, descendant)
+                && restarted.isBehind(descendant);
+    }
+
+    private static boolean seemsOutdated(GroupSnapshot snapshot, ReceivedReport member, List<ReceivedReport> sealed) {
+        return (member.data().lostAppliedTransactions()
+                        && (member.hasPriorPosition() || member.report().data().lostMillis() >= 0))
+                || isBehindAnother(snapshot, member, sealed);
     }
 
     /**
@@ -152,19 +168,12 @@ final class PositionComparison {
         if (!member.hasPriorPosition()) {
             return false;
         }
-        Position own = member.comparablePosition();
-        if (all.stream()
-                .filter(other -> !other.data().lostAppliedTransactions())
-                .map(ReceivedReport::positionWithAncestors)
-                .anyMatch(descendant ->
-                        descendant.covers(own) && shareHistory(own, descendant) && member.isBehind(descendant))) {
-            return true;
-        }
         List<Position> others = all.stream()
                 .filter(other -> !other.report().member().equals(member.report().member()))
                 .map(ReceivedReport::comparablePosition)
                 .filter(position -> position.transactions() > 1)
                 .toList();
+        Position own = member.comparablePosition();
         boolean anyRelated = others.stream().anyMatch(position -> shareHistory(own, position));
         boolean primary = member.report().member().equals(snapshot.adopted().primary());
         for (Position position : others) {
