@@ -236,8 +236,10 @@ final class FullRestartRecovery {
             return null;
         }
         return replicas.stream()
-                .filter(other ->
-                        other.received().transactions() > candidate.received().transactions())
+                .filter(other -> Math.max(
+                                other.received().transactions(),
+                                other.comparablePosition().transactions())
+                        > candidate.received().transactions())
                 .findFirst()
                 .orElse(null);
     }
