@@ -235,11 +235,11 @@ final class FullRestartRecovery {
         if (!candidate.data().isComplete() || keptRunning(snapshot, candidate)) {
             return null;
         }
+        long offset = candidate.received().transactions();
         return replicas.stream()
-                .filter(other -> Math.max(
-                                other.received().transactions(),
-                                other.comparablePosition().transactions())
-                        > candidate.received().transactions())
+                .filter(other -> other.received().transactions() > offset
+                        || (!other.data().lostAppliedTransactions()
+                                && other.comparablePosition().transactions() > offset))
                 .findFirst()
                 .orElse(null);
     }
