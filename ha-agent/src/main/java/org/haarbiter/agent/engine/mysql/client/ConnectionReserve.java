@@ -1,4 +1,4 @@
-package org.haarbiter.agent.engine.mysql.workarounds;
+package org.haarbiter.agent.engine.mysql.client;
 
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -6,8 +6,6 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.haarbiter.agent.engine.mysql.client.MysqlException;
-import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.time.Deadline;
