@@ -219,15 +219,7 @@ public final class ConnectionReset implements AutoCloseable {
                 add(inBytes.get(offset));
             }
         };
-        try {
-            foundCount = 0;
-            discardResponses();
-            dump(AF_INET, OPEN_STATES, 0, 0, collector);
-            dump(AF_INET6, OPEN_STATES, 0, 0, collector);
-            destroyFound();
-        } catch (LastErrorException e) {
-            LOG.warn("cannot reset the server's connections: {}", LibC.describe(e));
-        }
+        resetCollected(collector, "the server's connections");
     }
 
     /** Resets all connections at a local address, on any port. Does nothing if connections cannot be reset. */
@@ -244,6 +236,11 @@ public final class ConnectionReset implements AutoCloseable {
                 add(family);
             }
         };
+        resetCollected(collector, "the connections at " + local.getHostAddress());
+    }
+
+    /** Offers every open connection to the collector, and resets those that it {@linkplain #add adds}. */
+    private void resetCollected(IntConsumer collector, String subject) {
         try {
             foundCount = 0;
             discardResponses();
@@ -251,7 +248,7 @@ public final class ConnectionReset implements AutoCloseable {
             dump(AF_INET6, OPEN_STATES, 0, 0, collector);
             destroyFound();
         } catch (LastErrorException e) {
-            LOG.warn("cannot reset the connections at {}: {}", local.getHostAddress(), LibC.describe(e));
+            LOG.warn("cannot reset {}: {}", subject, LibC.describe(e));
         }
     }
 
