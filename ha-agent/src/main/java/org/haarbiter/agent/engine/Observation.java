@@ -201,20 +201,7 @@ public record Observation(
 
     /** Returns a copy with the given problems. */
     public Observation withProblems(List<Problem> newProblems) {
-        return new Observation(
-                server,
-                replication,
-                ackStatus,
-                sendsAcks,
-                newProblems,
-                data,
-                priority,
-                node,
-                checks,
-                fullResponse,
-                relayLogGeneration,
-                ageNanos,
-                stoppedThreads);
+        return copyWith(ackStatus, newProblems, priority, checks);
     }
 
     /**
@@ -230,47 +217,34 @@ public record Observation(
                         Problem.withPeriod("The server rejects new clients: " + message),
                         "Raise that limit, or close idle connections.")
                 .withSeverity(writable() ? Severity.CRITICAL : Severity.WARNING));
-        return withProblems(all).copyWith(priority == 0 ? 0 : LAST_PRIORITY, checks.withRejectsReads(true));
+        return copyWith(ackStatus, all, priority == 0 ? 0 : LAST_PRIORITY, checks.withRejectsReads(true));
     }
 
     /** Returns a copy with the given {@link AckStatus#cancelledUpTo}. */
     public Observation withCancelledUpTo(String position) {
-        if (position.equals(ackStatus.cancelledUpTo())) {
-            return this;
-        }
-        return new Observation(
-                server,
-                replication,
-                ackStatus.withCancelledUpTo(position),
-                sendsAcks,
-                problems,
-                data,
-                priority,
-                node,
-                checks,
-                fullResponse,
-                relayLogGeneration,
-                ageNanos,
-                stoppedThreads);
+        return position.equals(ackStatus.cancelledUpTo())
+                ? this
+                : copyWith(ackStatus.withCancelledUpTo(position), problems, priority, checks);
     }
 
     /** Returns a copy with the given check results. */
     public Observation withChecks(CheckResults newChecks) {
-        return copyWith(priority, newChecks);
+        return copyWith(ackStatus, problems, priority, newChecks);
     }
 
     /** Returns a copy with the given priority. */
     public Observation withPriority(int newPriority) {
-        return copyWith(newPriority, checks);
+        return copyWith(ackStatus, problems, newPriority, checks);
     }
 
-    private Observation copyWith(int newPriority, CheckResults newChecks) {
+    private Observation copyWith(
+            AckStatus newAckStatus, List<Problem> newProblems, int newPriority, CheckResults newChecks) {
         return new Observation(
                 server,
                 replication,
-                ackStatus,
+                newAckStatus,
                 sendsAcks,
-                problems,
+                newProblems,
                 data,
                 newPriority,
                 node,
