@@ -127,12 +127,14 @@ final class AofRollbackDetector {
         while (nanos - unflushed.getFirst().nanos() >= UNFLUSHED_NANOS) {
             flushed = unflushed.removeFirst().bytes();
         }
-        String position = ReplicationOffset.withAncestors(info.position(), before == null ? "" : before.position());
+        String position = appendfsync == null || !prior.position().isEmpty()
+                ? prior.position()
+                : ReplicationOffset.withAncestors(info.position(), before == null ? "" : before.position());
         progress = appendfsync == null
-                ? new Progress(instance, prior.position(), 0, 0, UNKNOWN, prior)
+                ? new Progress(instance, position, 0, 0, UNKNOWN, prior)
                 : new Progress(
                         instance,
-                        prior.position().isEmpty() ? position : prior.position(),
+                        position,
                         bytes,
                         appendfsync.equals("always") ? bytes : appendfsync.equals("everysec") ? flushed : 0,
                         generation,
@@ -270,13 +272,9 @@ final class AofRollbackDetector {
                 current.generation(),
                 current.prior());
         return !ignoringPosition.equals(saved)
-                || !newestHistory(current).equals(newestHistory(saved))
+                || !ReplicationOffset.newestHistory(current.position())
+                        .equals(ReplicationOffset.newestHistory(saved.position()))
                 || parse(current.position()).countAheadOf(parse(saved.position())) > MAX_UNSAVED_BYTES;
-    }
-
-    /** The replication ID; empty if there is no position. */
-    private static String newestHistory(Progress progress) {
-        return progress.position().split(":", 2)[0];
     }
 
     private static Position parse(String position) {

@@ -93,6 +93,17 @@ public final class ReplicationOffset implements Position {
                 .collect(Collectors.joining("", position, ""));
     }
 
+    /** The inverse of {@link #withAncestors}: only the two histories that Redis remembers. */
+    public static String withoutAncestors(String position) {
+        int secondComma = position.indexOf(',', position.indexOf(',') + 1);
+        return secondComma < 0 ? position : position.substring(0, secondComma);
+    }
+
+    /** The replication ID of a position's current history; empty for an empty position. */
+    public static String newestHistory(String position) {
+        return position.split(":", 2)[0];
+    }
+
     @Override
     public boolean covers(Position other) {
         return other.minus(this).isEmpty();

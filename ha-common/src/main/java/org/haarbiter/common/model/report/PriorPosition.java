@@ -1,5 +1,6 @@
 package org.haarbiter.common.model.report;
 
+import org.haarbiter.common.model.position.ReplicationOffset;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 
 /**
@@ -18,7 +19,6 @@ public record PriorPosition(String position, long slack, boolean rolledBack) {
 
     /** The position with only the two histories that the server itself remembered. */
     public String withoutAncestors() {
-        int secondComma = position.indexOf(',', position.indexOf(',') + 1);
-        return secondComma < 0 ? position : position.substring(0, secondComma);
+        return ReplicationOffset.withoutAncestors(position);
     }
 }
