@@ -351,6 +351,11 @@ public record ReceivedReport(
         return Math.max(Nanos.ofMillis(Math.max(0, report.waitingMillis())), shortfallNanos);
     }
 
+    /** True if this primary had outlived the wait for replicas that are cut off when it reported. */
+    public boolean isStalled(RuleSettings settings) {
+        return blockedNanos(arrivedNanos) >= settings.waits().cutOffDelayNanos();
+    }
+
     /** True if the member's receiver and applier are both running. */
     public boolean isReplicating() {
         return report.receiving() && report.applying();

@@ -155,7 +155,7 @@ public record Readiness(
         if (unmanaged != null) {
             blockers.add(unmanaged);
         }
-        if (hasUnreplicatedImport(snapshot)) {
+        if (receivingReplicaLacksImport(snapshot)) {
             blockers.add(Problem.critical(
                     ProblemCode.REPLICATION_GAP,
                     "No failover is lossless: " + group.primary() + " has transactions that are in no binary log and"
@@ -199,7 +199,7 @@ public record Readiness(
     }
 
     /** Replicas that are not receiving may only be far behind, and have problems of their own. */
-    private static boolean hasUnreplicatedImport(GroupSnapshot snapshot) {
+    private static boolean receivingReplicaLacksImport(GroupSnapshot snapshot) {
         ReceivedReport primary = snapshot.healthyPrimary();
         return primary != null
                 && UnreplicatedCommitsRule.hasUnloggedImport(snapshot)

@@ -213,7 +213,7 @@ public final class SyncSetRule {
                 .filter(replica -> {
                     ReceivedReport lastReport = snapshot.reportOf(replica.name());
                     return isReady(replica)
-                            && !(isStalled() && isCutOff(replica))
+                            && !(primary.isStalled(snapshot.settings()) && isCutOff(replica))
                             && lastReport != null
                             && !lastReport.report().agentStatus().acksDisabled();
                 })
@@ -246,16 +246,10 @@ public final class SyncSetRule {
     private boolean areRemoteAcksLost() {
         boolean noneCanReturn = group.members().values().stream()
                 .filter(member -> group.isRemote(member) && SyncSetPlanner.isSuitable(snapshot, member))
-                .allMatch(member ->
-                        snapshot.isInState(ServerState.DEAD, member.name()) || (isStalled() && isCutOff(member)));
+                .allMatch(member -> snapshot.isInState(ServerState.DEAD, member.name())
+                        || (primary.isStalled(snapshot.settings()) && isCutOff(member)));
         long lostNanos = group.requiredAcks() == 0 ? snapshot.phaseNanos() : primary.blockedNanos(snapshot.nowNanos());
         return noneCanReturn || lostNanos >= snapshot.settings().waits().standInDelayNanos();
-    }
-
-    /** True if the primary has outlived the wait for replicas that are {@linkplain #isCutOff cut off}. */
-    private boolean isStalled() {
-        return primary.blockedNanos(primary.arrivedNanos())
-                >= snapshot.settings().waits().cutOffDelayNanos();
     }
 
     /**

@@ -177,8 +177,7 @@ public final class CatchUpRules {
         return preparing.repointedReplica() != null
                 && others < group.requiredAcks()
                 && primary != null
-                && primary.blockedNanos(primary.arrivedNanos())
-                        >= snapshot.settings().waits().cutOffDelayNanos();
+                && primary.isStalled(snapshot.settings());
     }
 
     private static boolean replicatesFrom(GroupSnapshot snapshot, String replica, Member source) {
