@@ -53,6 +53,7 @@ import org.haarbiter.master.core.state.PasswordEntries;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.PolicyEntries;
 import org.haarbiter.master.core.state.ReportEntries;
+import org.haarbiter.master.core.state.SelectionLineage;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Transition;
 import org.haarbiter.master.core.state.TransitionEntries;
@@ -346,7 +347,7 @@ class StateCodecTest {
                         "id-b",
                         0,
                         "",
-                        List.of("a1:9"),
+                        new SelectionLineage("a2:12,a1:9", List.of("a1:9")),
                         new java.util.TreeSet<>(java.util.Set.of("c")),
                         new InitialAcks(new TreeMap<>(Map.of("c", AckRole.ASYNC)), "south"),
                         new Proof(Proof.Basis.SEALED_QUORUM, DataLoss.NONE, "proof"),

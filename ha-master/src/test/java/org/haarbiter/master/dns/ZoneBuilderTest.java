@@ -32,6 +32,7 @@ import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.MembershipStatus;
+import org.haarbiter.master.core.state.SelectionLineage;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Transition;
 import org.haarbiter.master.core.state.TransitionEntries;
@@ -142,7 +143,7 @@ class ZoneBuilderTest {
                 "",
                 0,
                 "",
-                List.of(),
+                SelectionLineage.NONE,
                 new TreeSet<>(List.of("b", "c")),
                 InitialAcks.UNCHANGED,
                 new Proof(Proof.Basis.SEALED_QUORUM, DataLoss.NONE, "proof"),

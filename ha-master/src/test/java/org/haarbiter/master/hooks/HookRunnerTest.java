@@ -24,6 +24,7 @@ import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.MembershipStatus;
+import org.haarbiter.master.core.state.SelectionLineage;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.master.core.state.audit.Detection;
@@ -119,7 +120,7 @@ class HookRunnerTest {
                     "",
                     0,
                     "",
-                    List.of(),
+                    SelectionLineage.NONE,
                     new TreeSet<>(),
                     InitialAcks.UNCHANGED,
                     new Proof(Proof.Basis.SEALED_QUORUM, DataLoss.NONE, "proof"),

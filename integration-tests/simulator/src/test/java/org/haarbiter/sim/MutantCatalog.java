@@ -892,8 +892,8 @@ final class MutantCatalog {
                     "return true;"),
             scenarioMutant(
                     "a high-water mark from after a Redis primary's selection is discarded",
-                    master("observed/HighWaterMarks"),
-                    "&& group.predatesSelection(mark.received())",
+                    master("observed/ReceivedReport"),
+                    "&& group.predatesSelection(position)",
                     ""),
             scenarioMutant(
                     "a high-water mark from before a Redis primary's selection shows a restore",
@@ -903,17 +903,17 @@ final class MutantCatalog {
             scenarioMutant(
                     "every Redis history that the primary does not know counts as an earlier one",
                     master("rules/selection/PositionComparison"),
-                    "group.predatesSelection(position) &&",
-                    ""),
+                    "return group.predatesSelection(position)",
+                    "return true"),
             scenarioMutant(
                     "a Redis primary that was restored to a time before its selection overwrites its replicas",
-                    master("rules/selection/PositionComparison"),
-                    "&& (verified || group.includesSelection(own))",
+                    master("observed/ReceivedReport"),
+                    "&& group.includesSelection(positionWithAncestors())",
                     ""),
             scenarioMutant(
                     "a Redis primary that restarts twice counts as restored",
                     master("state/SwitchEntries"),
-                    ".withEarlierHistories(earlierHistories)",
+                    ".withLineage(lineage)",
                     ""),
             scenarioMutant(
                     "the Redis replica with the lowest offset is promoted after two quick failovers",
@@ -1109,8 +1109,8 @@ final class MutantCatalog {
                     ".parse(report.data().prior().withoutAncestors())"),
             scenarioMutant(
                     "a mark that a restarted Redis primary's ancestors cover shows a restore",
-                    master("observed/HighWaterMarks"),
-                    "own.covers(mark.received())",
+                    master("observed/ReceivedReport"),
+                    "positionWithAncestors().covers(position)",
                     "false"),
             scenarioMutant(
                     "a lagging Redis replica hides one with newer data from a restored primary",
@@ -1126,5 +1126,15 @@ final class MutantCatalog {
                     "a Redis replica is preferred to one that has forgotten its history",
                     master("rules/selection/PositionComparison"),
                     "descendant.covers(own)",
-                    "false"));
+                    "false"),
+            scenarioMutant(
+                    "a Redis primary's second selection forgets the histories of its first",
+                    master("rules/selection/SelectionEntry"),
+                    "if (candidate.continuesSelection(group)) {",
+                    "if (false) {"),
+            scenarioMutant(
+                    "a Redis primary that restarts before it is writable counts as restored",
+                    master("state/Group"),
+                    "Stream.of(minPosition(), primaryTerm.lineage().priorPosition())",
+                    "Stream.of(minPosition())"));
 }

@@ -21,6 +21,7 @@ import org.haarbiter.master.core.state.InitialAcks;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
+import org.haarbiter.master.core.state.SelectionLineage;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.master.core.state.audit.Detection;
@@ -187,7 +188,7 @@ public record SwitchPlan(
                         "",
                         0,
                         "",
-                        List.of(),
+                        SelectionLineage.NONE,
                         replicas,
                         InitialAcks.UNCHANGED,
                         new Proof(Proof.Basis.OPERATOR, DataLoss.UNKNOWN, ACTOR),

@@ -134,14 +134,10 @@ public final class HighWaterMarks {
      * this master has missed the reports since then. Such a mark neither shows nor rules out a restore.
      */
     private static boolean isObsolete(Mark mark, Group group, ReceivedReport received) {
-        if (!received.hasPriorPosition()
-                || !received.report().member().equals(group.primary())
-                || !received.isBehind(mark.received())) {
-            return false;
-        }
-        Position own = received.positionWithAncestors();
-        return own.covers(mark.received())
-                || (group.includesSelection(own) && group.predatesSelection(mark.received()));
+        return received.hasPriorPosition()
+                && received.report().member().equals(group.primary())
+                && received.isBehind(mark.received())
+                && received.descendsFrom(mark.received(), group);
     }
 
     private void compare(

@@ -186,6 +186,20 @@ public record ReceivedReport(
                 : received;
     }
 
+    /** True if this member is the Redis primary, and has all that it had when it was selected. */
+    public boolean continuesSelection(Group group) {
+        return report.member().equals(group.primary()) && group.includesSelection(positionWithAncestors());
+    }
+
+    /**
+     * True if this Redis member is known to have the data of the position, even if Redis has forgotten that history:
+     * its agent's record or the log links them. False means ahead or unknown.
+     */
+    public boolean descendsFrom(Position position, Group group) {
+        return positionWithAncestors().covers(position)
+                || (continuesSelection(group) && group.predatesSelection(position));
+    }
+
     /**
      * True if the member's {@link #comparablePosition} is behind the given one by more than its agent's uncertainty.
      */

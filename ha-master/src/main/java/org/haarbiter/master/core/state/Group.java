@@ -10,6 +10,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.HostPort;
@@ -80,9 +81,7 @@ public record Group(
      *     when it was selected. Otherwise a write that only the last candidate had would be lost if it died before
      *     replicating it. It is raised for writes that fewer than {@code requiredAcks} replicas may have. See also
      *     {@link UnfinishedSwitch#waitingPosition}
-     * @param earlierHistories Redis positions, at most one per member, of histories that the primary continued when it
-     *     was selected, although its own position no longer named them. A replica that is still on one of them has
-     *     received nothing since. Empty for other engines
+     * @param lineage what a Redis primary's data descended from when it was selected
      * @param peers the members whose agents must all renew the lease when the primary runs without masters. Every peer
      *     list that its agent may be using includes them, so a denial by any one of them ends the lease. Empty until
      *     that agent has confirmed a list; without a list there is no peer lease
@@ -96,12 +95,11 @@ public record Group(
             String primaryInstance,
             int requiredAcks,
             String minPosition,
-            List<String> earlierHistories,
+            SelectionLineage lineage,
             SortedSet<String> peers,
             String unmanagedAcks,
             long configEpoch) {
         public PrimaryTerm {
-            earlierHistories = List.copyOf(earlierHistories);
             peers = Collections.unmodifiableSortedSet(new TreeSet<>(peers));
         }
     }
@@ -191,13 +189,14 @@ public record Group(
 
     /** True if this Redis position shows that its server has all that the primary had when it was selected. */
     public boolean includesSelection(Position position) {
-        return !minPosition().isEmpty() && position.covers(parsedMinPosition());
+        return Stream.of(minPosition(), primaryTerm.lineage().priorPosition())
+                .anyMatch(selected -> !selected.isEmpty() && position.covers(protocol.parse(selected)));
     }
 
     /** True if this Redis position is known to contain no write since the primary's selection. */
     public boolean predatesSelection(Position position) {
         return parsedMinPosition().covers(position)
-                || primaryTerm.earlierHistories().stream()
+                || primaryTerm.lineage().earlierHistories().stream()
                         .map(protocol::parse)
                         .anyMatch(earlier -> earlier.countAheadOf(position) < earlier.transactions());
     }
@@ -557,8 +556,8 @@ public record Group(
         });
     }
 
-    Group withEarlierHistories(List<String> positions) {
-        return with(builder -> builder.earlierHistories = positions);
+    Group withLineage(SelectionLineage lineage) {
+        return with(builder -> builder.lineage = lineage);
     }
 
     Group withConfigEpoch(long configEpoch) {

@@ -1,6 +1,5 @@
 package org.haarbiter.master.core.state;
 
-import java.util.List;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import org.haarbiter.master.core.state.dns.ServingMembers;
@@ -23,7 +22,7 @@ final class GroupBuilder {
     String primaryInstance;
     int requiredAcks;
     String minPosition;
-    List<String> earlierHistories;
+    SelectionLineage lineage;
     Phase phase;
     SortedMap<String, Member> members;
     SortedSet<String> peers;
@@ -57,7 +56,7 @@ final class GroupBuilder {
         this.primaryInstance = original.primaryTerm().primaryInstance();
         this.requiredAcks = original.primaryTerm().requiredAcks();
         this.minPosition = original.primaryTerm().minPosition();
-        this.earlierHistories = original.primaryTerm().earlierHistories();
+        this.lineage = original.primaryTerm().lineage();
         this.phase = original.phase();
         this.members = original.members();
         this.peers = original.primaryTerm().peers();
@@ -91,7 +90,7 @@ final class GroupBuilder {
                         primaryInstance,
                         requiredAcks,
                         minPosition,
-                        earlierHistories,
+                        lineage,
                         peers,
                         unmanagedAcks,
                         configEpoch),

@@ -144,7 +144,7 @@ public final class MemberEntries {
                             initial.instance(),
                             initial.requiredAcks(),
                             initial.minPosition(),
-                            List.of(),
+                            SelectionLineage.NONE,
                             new TreeSet<>(),
                             "",
                             initial.configEpoch()),

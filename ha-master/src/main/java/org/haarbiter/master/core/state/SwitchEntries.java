@@ -319,7 +319,7 @@ public final class SwitchEntries {
      * @param writerId the candidate's server ID, as it appears in the transactions that it writes; empty if unknown
      * @param configEpoch see {@link Group.PrimaryTerm#configEpoch}
      * @param targetPosition the position that the candidate must apply before it becomes writable
-     * @param earlierHistories see {@link Group.PrimaryTerm#earlierHistories}
+     * @param lineage see {@link Group.PrimaryTerm#lineage}
      * @param compatible the members whose entire history is part of the candidate's. Every other replica is marked out
      *     of sync, because its extra writes would make it diverge silently from the new primary
      * @param acks who acknowledges the candidate's first commits
@@ -336,7 +336,7 @@ public final class SwitchEntries {
             String writerId,
             long configEpoch,
             String targetPosition,
-            List<String> earlierHistories,
+            SelectionLineage lineage,
             SortedSet<String> compatible,
             InitialAcks acks,
             Proof proof,
@@ -345,7 +345,6 @@ public final class SwitchEntries {
             long timestampMillis)
             implements AtEpoch {
         public CandidateSelected {
-            earlierHistories = List.copyOf(earlierHistories);
             compatible = Collections.unmodifiableSortedSet(new TreeSet<>(compatible));
             phaseMicros = Collections.unmodifiableSortedMap(new TreeMap<>(phaseMicros));
             evidence = Collections.unmodifiableSortedMap(new TreeMap<>(evidence));
@@ -385,7 +384,7 @@ public final class SwitchEntries {
             // one.
             next = next.withRequiredAcks(acks.lostSite().isEmpty() ? next.initialAcks() : 0)
                     .withConfigEpoch(configEpoch)
-                    .withEarlierHistories(earlierHistories)
+                    .withLineage(lineage)
                     .withPeers(new TreeSet<>())
                     .withPendingHooks(next.pendingHooks().withCandidate(candidate));
             String waitingPosition = "";

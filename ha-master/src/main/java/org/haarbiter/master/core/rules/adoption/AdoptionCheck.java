@@ -27,6 +27,7 @@ import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.OperatorOverrides;
 import org.haarbiter.master.core.state.PendingHooks;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SelectionLineage;
 import org.haarbiter.master.core.state.dns.ServingMembers;
 import org.haarbiter.master.core.state.policy.Policy;
 import org.jspecify.annotations.Nullable;
@@ -183,7 +184,8 @@ public final class AdoptionCheck {
                 primary.protocol(),
                 policy,
                 1,
-                new Group.PrimaryTerm(primary.member(), primary.instance(), 0, "", List.of(), new TreeSet<>(), "", 0),
+                new Group.PrimaryTerm(
+                        primary.member(), primary.instance(), 0, "", SelectionLineage.NONE, new TreeSet<>(), "", 0),
                 new Phase.Steady(),
                 members,
                 new Group.Maintenance(null, new TreeMap<>(), OperatorOverrides.NONE),

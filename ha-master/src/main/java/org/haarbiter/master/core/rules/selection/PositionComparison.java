@@ -192,18 +192,17 @@ final class PositionComparison {
      */
     private static boolean isEarlierHistory(GroupSnapshot snapshot, Position position, ReceivedReport member) {
         Group group = snapshot.adopted();
-        Position own = member.positionWithAncestors();
-        if (own.covers(position)) {
+        if (member.descendsFrom(position, group)) {
             return true;
         }
-        if (!member.report().member().equals(group.primary())) {
+        if (!member.report().member().equals(group.primary()) || !member.data().startVerified()) {
             return false;
         }
-        boolean verified = member.data().startVerified();
         // A restart resets the offset, so the mark that verifies the position must be from the selected process.
-        boolean continuesOffset = verified && snapshot.positions().hasSeenWritable(group);
-        return (group.predatesSelection(position) && (verified || group.includesSelection(own)))
-                || (continuesOffset && position.transactions() <= own.transactions());
+        return group.predatesSelection(position)
+                || (snapshot.positions().hasSeenWritable(group)
+                        && position.transactions()
+                                <= member.positionWithAncestors().transactions());
     }
 
     static long lostMillis(ReceivedReport lastReport) {

@@ -1,9 +1,9 @@
 package org.haarbiter.master.core.rules.selection;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
-import java.util.stream.Stream;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -12,6 +12,7 @@ import org.haarbiter.master.core.rules.acks.SyncSetPlanner;
 import org.haarbiter.master.core.rules.verdict.Verdict.Fire;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SelectionLineage;
 import org.haarbiter.master.core.state.SwitchEntries.CandidateSelected;
 
 /** Builds the log entry that selects a primary, with the members that may keep replicating. Stateless. */
@@ -59,7 +60,7 @@ public final class SelectionEntry {
                         candidate.report().serverId(),
                         0,
                         targetPosition.toString(),
-                        earlierHistories(snapshot, candidate, targetPosition, compatible),
+                        lineage(snapshot, candidate, targetPosition, compatible),
                         compatible,
                         SyncSetPlanner.atSelection(snapshot, candidate.report().member(), compatible, sealed),
                         explained,
@@ -69,21 +70,30 @@ public final class SelectionEntry {
                 candidate.report().member() + " is selected: " + explained.explanation());
     }
 
-    /** See {@link Group.PrimaryTerm#earlierHistories}. */
-    private static List<String> earlierHistories(
+    private static SelectionLineage lineage(
             GroupSnapshot snapshot, ReceivedReport candidate, Position target, SortedSet<String> compatible) {
-        if (!snapshot.adopted().protocol().resyncsAutomatically()) {
-            return List.of();
+        Group group = snapshot.adopted();
+        if (!group.protocol().resyncsAutomatically()) {
+            return SelectionLineage.NONE;
         }
         // The candidate's position before its restart stands in for the replicas that have not reported.
-        Stream<ReceivedReport> replicas = snapshot.reports().values().stream()
-                .filter(replica -> compatible.contains(replica.report().member()));
-        return Stream.concat(
-                        Stream.of(candidate.positionWithAncestors()), replicas.map(ReceivedReport::comparablePosition))
-                .filter(position -> !position.isEmpty() && !PositionComparison.shareHistory(target, position))
-                .map(Position::toString)
-                .distinct()
-                .toList();
+        List<Position> continued = new ArrayList<>(List.of(candidate.positionWithAncestors()));
+        snapshot.reports().values().stream()
+                .filter(replica -> compatible.contains(replica.report().member()))
+                .forEach(replica -> continued.add(replica.comparablePosition()));
+        if (candidate.continuesSelection(group)) {
+            group.primaryTerm()
+                    .lineage()
+                    .earlierHistories()
+                    .forEach(earlier -> continued.add(group.protocol().parse(earlier)));
+        }
+        return new SelectionLineage(
+                candidate.hasPriorPosition() ? candidate.comparablePosition().toString() : "",
+                continued.stream()
+                        .filter(position -> !position.isEmpty() && !PositionComparison.shareHistory(target, position))
+                        .map(Position::toString)
+                        .distinct()
+                        .toList());
     }
 
     /**

@@ -3,7 +3,6 @@ package org.haarbiter.master.core.rules.shards;
 import static org.haarbiter.common.model.report.ShardStatus.ELECTION_TIMEOUT_MILLIS;
 import static org.haarbiter.master.core.rules.shards.RedisClusterSnapshot.claimedEpoch;
 
-import java.util.List;
 import java.util.TreeSet;
 import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.Proof;
@@ -26,6 +25,7 @@ import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SelectionLineage;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
 import org.jspecify.annotations.Nullable;
@@ -110,7 +110,7 @@ public final class ShardRules {
                         report.serverId(),
                         claimedEpoch(elected),
                         report.received(),
-                        List.of(),
+                        SelectionLineage.NONE,
                         replicas,
                         InitialAcks.UNCHANGED,
                         ProofBuilder.of(snapshot, Proof.Basis.ELECTED, loss, message),
