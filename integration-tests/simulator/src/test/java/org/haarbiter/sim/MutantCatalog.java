@@ -1120,7 +1120,7 @@ final class MutantCatalog {
             scenarioMutant(
                     "a Redis replica on a forgotten history rules out the primary's restore",
                     master("rules/selection/RestoreCheck"),
-                    "!isForgottenAncestor(other.comparablePosition(), lastReport)",
+                    "!isForgottenAncestor(other.comparablePosition(), lastReport, group)",
                     "true"),
             scenarioMutant(
                     "a Redis replica is preferred to one that has forgotten its history",
@@ -1136,5 +1136,10 @@ final class MutantCatalog {
                     "a Redis primary that restarts before it is writable counts as restored",
                     master("state/Group"),
                     "Stream.of(minPosition(), primaryTerm.lineage().priorPosition())",
-                    "Stream.of(minPosition())"));
+                    "Stream.of(minPosition())"),
+            scenarioMutant(
+                    "a Redis replica from before the primary's selection rules out its restore",
+                    master("rules/selection/RestoreCheck"),
+                    "member.descendsFrom(position, group)",
+                    "member.positionWithAncestors().covers(position)"));
 }

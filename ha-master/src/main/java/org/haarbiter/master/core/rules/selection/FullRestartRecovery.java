@@ -238,7 +238,7 @@ final class FullRestartRecovery {
         long offset = candidate.received().transactions();
         return replicas.stream()
                 .filter(other -> other.received().transactions() > offset
-                        || (!other.data().lostAppliedTransactions()
+                        || (!other.report().data().prior().rolledBack()
                                 && other.comparablePosition().transactions() > offset))
                 .findFirst()
                 .orElse(null);

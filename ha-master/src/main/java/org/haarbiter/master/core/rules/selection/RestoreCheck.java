@@ -65,14 +65,14 @@ final class RestoreCheck {
         boolean compared = returned.stream()
                 .map(snapshot::sealedReport)
                 .filter(Objects::nonNull)
-                .anyMatch(other -> !isForgottenAncestor(other.comparablePosition(), lastReport));
+                .anyMatch(other -> !isForgottenAncestor(other.comparablePosition(), lastReport, group));
         return !allReplicas && (!compared || snapshot.phaseNanos() < RestoreCheck.RESTART_WINDOW_NANOS);
     }
 
     /** True if the position is so old that the member's snapshots cover it too, so it cannot show a restore. */
-    private static boolean isForgottenAncestor(Position position, ReceivedReport member) {
+    private static boolean isForgottenAncestor(Position position, ReceivedReport member, Group group) {
         return member.hasPriorPosition()
-                && member.positionWithAncestors().covers(position)
+                && member.descendsFrom(position, group)
                 && !member.comparablePosition().covers(position);
     }
 
