@@ -216,7 +216,7 @@ final class FencingPolicy {
             case PRIMARY ->
                 writable && !lease.allows(goal.epoch(), nowNanos)
                         ? new Step.Fence(goal.epoch(), "the lease has expired")
-                        : writable ? fenceUnprovableWrites(server, goal) : null;
+                        : writable ? fenceDespiteLease(server, goal) : null;
             // No client can write during a rebuild, and another fence would only disrupt it.
             case REBUILT ->
                 unfenced && !(runningStep instanceof Step.Rebuild && !server.writable())
@@ -246,10 +246,13 @@ final class FencingPolicy {
     }
 
     /**
-     * The fence for a primary whose writes no proof would cover; null for none. The next promotion restores the server
-     * ID.
+     * The fence for a primary that has a lease; null for none. The next promotion restores the server ID, and completes
+     * stuck commits.
      */
-    private Step.@Nullable Fence fenceUnprovableWrites(Observation server, Goal goal) {
+    private Step.@Nullable Fence fenceDespiteLease(Observation server, Goal goal) {
+        if (server.commitsStuck() && server.writable()) {
+            return new Step.Fence(goal.epoch(), "its commits wait for an ack that the agent cannot send");
+        }
         if (bypassesAcks(server, goal)) {
             return new Step.Fence(goal.epoch(), LOG_BROKEN);
         }

@@ -227,7 +227,7 @@ public final class AgentNode implements AutoCloseable {
         this.replicationFile = MarkerFile.replication(stateDirectory);
         this.replyGate = new ReplyGateHolder(
                 identity.address(), virtualIps == null ? List.of() : virtualIps.addresses(), timing);
-        engine.onKill(reason -> killFile.record(System.currentTimeMillis(), reason));
+        engine.onKill(kill -> killFile.record(System.currentTimeMillis(), kill.reason(), kill.detail()));
         LeaseHandoverFile.Handover handover =
                 leaseHandover.consume(TimeUnit.MILLISECONDS.toNanos(timing.leaseMillis()));
         long handedOverNanos = handover.remainingNanos();

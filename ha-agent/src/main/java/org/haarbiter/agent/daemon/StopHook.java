@@ -81,7 +81,8 @@ final class StopHook {
             return true;
         }
         KillFile kills = new KillFile(settings.stateDirectory());
-        engine.onKill(reason -> kills.record(System.currentTimeMillis(), "its agent had failed, and " + reason));
+        engine.onKill(kill ->
+                kills.record(System.currentTimeMillis(), kill.reason(), "its agent had failed, and " + kill.detail()));
         boolean safe = fence(
                 engine,
                 MarkerFile.replication(settings.stateDirectory()),

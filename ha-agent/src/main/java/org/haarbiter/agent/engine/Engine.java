@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import org.haarbiter.agent.core.kill.KillRequest;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.goal.TargetRole;
 import org.haarbiter.common.model.report.ConnectivityFailure;
@@ -38,10 +39,10 @@ public interface Engine extends AutoCloseable {
     void onExit(ExitListener listener);
 
     /**
-     * Registers a listener that gets the reason whenever this engine has killed the server's process. It is called on
+     * Registers a listener that gets the request whenever this engine has killed the server's process. It is called on
      * the killing thread, and must not block.
      */
-    default void onKill(Consumer<String> listener) {}
+    default void onKill(Consumer<KillRequest> listener) {}
 
     /**
      * The path of the server's data directory as seen by the agent; null if the agent keeps no files there.

@@ -38,6 +38,7 @@ import org.jspecify.annotations.Nullable;
  * @param ageNanos how long before this probe the request was sent, possibly by an earlier probe. {@link #NO_RESPONSE}
  *     if there was no response, in which case only the state is new
  * @param stoppedThreads the replication threads that are stopped without an error; none if the server has no source
+ * @param commitsStuck true if the wait of the stalled commits can only be ended by a fence and another promotion
  */
 public record Observation(
         ServerStatus server,
@@ -52,7 +53,8 @@ public record Observation(
         boolean fullResponse,
         String relayLogGeneration,
         long ageNanos,
-        ReplicationThreads stoppedThreads)
+        ReplicationThreads stoppedThreads,
+        boolean commitsStuck)
         implements ServerFacts {
 
     /** The {@link #ageNanos} of a probe that received no response. */
@@ -88,7 +90,8 @@ public record Observation(
                 server.state() == ServerState.RUNNING,
                 "",
                 0,
-                ReplicationThreads.NONE);
+                ReplicationThreads.NONE,
+                false);
     }
 
     /** Returns a copy with the given {@code fullResponse}. */
@@ -196,7 +199,8 @@ public record Observation(
                 full,
                 relayLogGeneration,
                 newAgeNanos,
-                stoppedThreads);
+                stoppedThreads,
+                commitsStuck);
     }
 
     /** Returns a copy with the given problems. */
@@ -227,6 +231,25 @@ public record Observation(
                 : copyWith(ackStatus.withCancelledUpTo(position), problems, priority, checks);
     }
 
+    /** Returns a copy with {@link #commitsStuck} set. */
+    public Observation withCommitsStuck() {
+        return new Observation(
+                server,
+                replication,
+                ackStatus,
+                sendsAcks,
+                problems,
+                data,
+                priority,
+                node,
+                checks,
+                fullResponse,
+                relayLogGeneration,
+                ageNanos,
+                stoppedThreads,
+                true);
+    }
+
     /** Returns a copy with the given check results. */
     public Observation withChecks(CheckResults newChecks) {
         return copyWith(ackStatus, problems, priority, newChecks);
@@ -252,7 +275,8 @@ public record Observation(
                 fullResponse,
                 relayLogGeneration,
                 ageNanos,
-                stoppedThreads);
+                stoppedThreads,
+                commitsStuck);
     }
 
     /**
@@ -277,7 +301,8 @@ public record Observation(
                 fullResponse,
                 relayLogGeneration,
                 ageNanos,
-                stoppedThreads);
+                stoppedThreads,
+                commitsStuck);
     }
 
     /** The observation of a server whose version cannot be managed. The reason, one sentence, is its only problem. */

@@ -3,6 +3,8 @@ package org.haarbiter.agent.process;
 import java.io.IOException;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import org.haarbiter.agent.core.kill.KillPolicy;
+import org.haarbiter.agent.core.kill.KillRequest;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ExitListener;
 import org.haarbiter.common.model.HostPort;
@@ -29,7 +31,7 @@ public final class ExitHandler implements AutoCloseable {
     private final Thread resetThread;
     private volatile @Nullable ServerProcess watched;
     private volatile @Nullable ExitListener listener;
-    private volatile Consumer<String> killListener = reason -> {};
+    private volatile Consumer<KillRequest> killListener = request -> {};
     private volatile boolean resetPending;
     private volatile boolean closed;
 
@@ -53,7 +55,7 @@ public final class ExitHandler implements AutoCloseable {
     }
 
     /** See {@link org.haarbiter.agent.engine.Engine#onKill}. */
-    public void onKill(Consumer<String> newListener) {
+    public void onKill(Consumer<KillRequest> newListener) {
         killListener = newListener;
     }
 
@@ -111,19 +113,23 @@ public final class ExitHandler implements AutoCloseable {
     /**
      * Kills the process, and waits until the kernel shows that it can execute no further instruction.
      *
-     * @param reason why, as a clause for the masters' audit log
-     * @throws EngineException if it cannot be killed, or is not shown as exiting within a second
+     * @throws EngineException if {@link KillPolicy} objects, or the process cannot be killed, or is not shown as
+     *     exiting within a second
      */
-    public void kill(ServerProcess target, String reason) throws EngineException {
+    public void kill(ServerProcess target, KillRequest request) throws EngineException {
+        String objection = KillPolicy.objection(request);
+        if (objection != null) {
+            throw new EngineException(request.detail() + "; but " + objection + ", so it is not killed");
+        }
         boolean alive = target.pollExit() == null;
-        LOG.warn("killing the server, process {}: {}", target.pid(), reason);
+        LOG.warn("killing the server, process {}: {}", target.pid(), request.detail());
         try {
-            target.kill(reason);
+            target.kill(request.detail());
         } catch (IOException e) {
             throw new EngineException(ErrorText.of(e), e);
         }
         if (alive) {
-            killListener.accept(reason);
+            killListener.accept(request);
         }
         long deadline = System.nanoTime() + KILL_TIMEOUT_NANOS;
         while (target.pollExit() == null) {

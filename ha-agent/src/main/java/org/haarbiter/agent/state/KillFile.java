@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.haarbiter.agent.engine.disk.StateFile;
+import org.haarbiter.common.model.report.KillReason;
 import org.haarbiter.common.model.report.ServerKill;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
@@ -43,11 +44,9 @@ public final class KillFile {
             try {
                 StateFile.Values values = file.read();
                 if (values != null) {
-                    values.byName()
-                            .forEach(
-                                    (time, reason) -> stored.add(new ServerKill(Long.parseUnsignedLong(time), reason)));
+                    values.byName().forEach((time, text) -> stored.add(parse(time, text)));
                 }
-            } catch (IOException | NumberFormatException e) {
+            } catch (IOException | IllegalArgumentException e) {
                 if (!unreadable) {
                     LOG.warn(
                             "cannot read {}, so earlier kills of the server are not reported: {}",
@@ -68,6 +67,13 @@ public final class KillFile {
         }
     }
 
+    /** The text is the reason, a space and the detail. */
+    private static ServerKill parse(String time, String text) {
+        String[] words = text.split(" ", 2);
+        return new ServerKill(
+                Long.parseUnsignedLong(time), KillReason.valueOf(words[0]), words.length > 1 ? words[1] : "");
+    }
+
     /** Forgets all kills, so that they are not logged again after another adoption. */
     public void delete() throws IOException {
         synchronized (writeLock) {
@@ -85,9 +91,9 @@ public final class KillFile {
     }
 
     /** Records a kill, and persists it in the background: a hung disk must not block a fence. */
-    public void record(long atMillis, String reason) {
+    public void record(long atMillis, KillReason reason, String detail) {
         synchronized (this) {
-            kills = append(kills, new ServerKill(atMillis, reason));
+            kills = append(kills, new ServerKill(atMillis, reason, detail));
             unwritten.add(kills.get(kills.size() - 1));
             if (unwritten.size() > ServerKill.MAX_REPORTED) {
                 unwritten.remove(0);
@@ -101,7 +107,7 @@ public final class KillFile {
     private static List<ServerKill> append(List<ServerKill> kills, ServerKill kill) {
         List<ServerKill> all = new ArrayList<>(kills);
         long afterMillis = all.isEmpty() ? 0 : all.get(all.size() - 1).atMillis();
-        all.add(new ServerKill(Math.max(kill.atMillis(), afterMillis + 1), kill.reason()));
+        all.add(new ServerKill(Math.max(kill.atMillis(), afterMillis + 1), kill.reason(), kill.detail()));
         return List.copyOf(all.subList(Math.max(0, all.size() - ServerKill.MAX_REPORTED), all.size()));
     }
 
@@ -111,7 +117,7 @@ public final class KillFile {
             Map<String, String> values = new TreeMap<>();
             List<ServerKill> written;
             synchronized (this) {
-                kills.forEach(kill -> values.put(Long.toString(kill.atMillis()), kill.reason()));
+                kills.forEach(kill -> values.put(Long.toString(kill.atMillis()), kill.reason() + " " + kill.detail()));
                 written = List.copyOf(unwritten);
             }
             try {

@@ -31,6 +31,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.ServerChange.Purpose;
+import org.haarbiter.common.model.report.KillReason;
 import org.haarbiter.common.model.report.ServerKill;
 import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.common.polling.Eventually;
@@ -115,14 +116,16 @@ public final class DaemonStateSamples {
                         Growth.NONE,
                         directory -> {
                             KillFile file = new KillFile(directory);
-                            file.record(MILLIS, "the lease has expired");
+                            file.record(MILLIS, KillReason.FENCE_TIMEOUT, "the lease has expired");
                             Eventually.await("the file", Duration.ofSeconds(30))
                                     .until(() -> Files.exists(directory.resolve("server-kills")));
                         },
                         directory -> {
                             KillFile file = new KillFile(directory);
                             file.load();
-                            assertThat(file.kills()).containsExactly(new ServerKill(MILLIS, "the lease has expired"));
+                            assertThat(file.kills())
+                                    .containsExactly(
+                                            new ServerKill(MILLIS, KillReason.FENCE_TIMEOUT, "the lease has expired"));
                         }),
                 marker("data-complete", MarkerFile::completeness, StateSample.INSTANCE),
                 marker("data-complete@lost", MarkerFile::completeness, AgentCore.LOST),

@@ -43,6 +43,7 @@ final class ScenarioServer {
     private int syncReplicas;
     private int requiredAcks;
     private long waitingMillis = -1;
+    private boolean commitsStuck;
     private String cancelledUpTo = "";
     private boolean sendsAcks;
     private long lagMillis;
@@ -100,6 +101,7 @@ final class ScenarioServer {
             case "required-acks" ->
                 requiredAcks = value.equals("unknown") ? -1 : line.number(value, "a count, or unknown");
             case "commit-wait" -> waitingMillis = line.millis(value, "a commit wait");
+            case "commits-stuck" -> commitsStuck = line.yesOrNo(value, setting);
             case "cancelled" -> cancelledUpTo = value;
             default -> throw line.error("unknown setting '" + setting + "' (known: " + SETTINGS + ")");
         }
@@ -151,6 +153,7 @@ final class ScenarioServer {
                 fullResponse && state.acceptsCommands(),
                 relayLogGeneration,
                 0,
-                stopped);
+                stopped,
+                commitsStuck);
     }
 }

@@ -36,6 +36,7 @@ import org.haarbiter.common.model.report.ConnectivityFailure;
 import org.haarbiter.common.model.report.DataContents;
 import org.haarbiter.common.model.report.DataValidity;
 import org.haarbiter.common.model.report.Heartbeat;
+import org.haarbiter.common.model.report.KillReason;
 import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.common.model.report.PeerLeaseStatus;
 import org.haarbiter.common.model.report.PreparationStatus;
@@ -478,9 +479,21 @@ public final class MessageDecoder {
         for (ServerKillMessage kill : messages) {
             kills.add(new ServerKill(
                     nonNegative("report.agent_status.kills.at_millis", kill.getAtMillis()),
-                    bounded("report.agent_status.kills.reason", kill.getReason(), WireLimits.MAX_PROBLEM_TEXT)));
+                    killReason(kill),
+                    bounded("report.agent_status.kills.detail", kill.getDetail(), WireLimits.MAX_PROBLEM_TEXT)));
         }
         return kills;
+    }
+
+    private static KillReason killReason(ServerKillMessage message) throws WireException {
+        return switch (message.getReason()) {
+            case KILL_FENCE_TIMEOUT -> KillReason.FENCE_TIMEOUT;
+            case KILL_UNACKNOWLEDGED_COMMITS -> KillReason.UNACKNOWLEDGED_COMMITS;
+            case KILL_DEADLOCK -> KillReason.DEADLOCK;
+            case KILL_DRILL -> KillReason.DRILL;
+            case UNRECOGNIZED ->
+                throw new WireException("report.agent_status.kills.reason", message.getReasonValue(), "0 to 3");
+        };
     }
 
     private static StateCause stateCause(MemberReportMessage message) throws WireException {

@@ -204,7 +204,14 @@ public final class MessageEncoder {
     private static ServerKillMessage encode(ServerKill kill) {
         return ServerKillMessage.newBuilder()
                 .setAtMillis(kill.atMillis())
-                .setReason(TextSanitizer.truncate(kill.reason(), WireLimits.MAX_PROBLEM_TEXT))
+                .setReason(
+                        switch (kill.reason()) {
+                            case FENCE_TIMEOUT -> KillReasonMessage.KILL_FENCE_TIMEOUT;
+                            case UNACKNOWLEDGED_COMMITS -> KillReasonMessage.KILL_UNACKNOWLEDGED_COMMITS;
+                            case DEADLOCK -> KillReasonMessage.KILL_DEADLOCK;
+                            case DRILL -> KillReasonMessage.KILL_DRILL;
+                        })
+                .setDetail(TextSanitizer.truncate(kill.detail(), WireLimits.MAX_PROBLEM_TEXT))
                 .build();
     }
 

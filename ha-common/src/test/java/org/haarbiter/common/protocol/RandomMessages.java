@@ -33,6 +33,7 @@ import org.haarbiter.common.model.report.ConnectivityFailure;
 import org.haarbiter.common.model.report.DataContents;
 import org.haarbiter.common.model.report.DataValidity;
 import org.haarbiter.common.model.report.Heartbeat;
+import org.haarbiter.common.model.report.KillReason;
 import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.common.model.report.PeerLeaseStatus;
 import org.haarbiter.common.model.report.PreparationStatus;
@@ -121,7 +122,12 @@ public final class RandomMessages {
                         count(),
                         text(200),
                         random.nextBoolean(),
-                        random.nextBoolean() ? List.of() : List.of(new ServerKill(count(), text(200))),
+                        random.nextBoolean()
+                                ? List.of()
+                                : List.of(new ServerKill(
+                                        count(),
+                                        KillReason.values()[random.nextInt(KillReason.values().length)],
+                                        text(200))),
                         pick(SwitchoverRequest.values()),
                         orNull(hostPort()),
                         count()),

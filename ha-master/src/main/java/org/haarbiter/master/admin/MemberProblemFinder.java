@@ -254,7 +254,7 @@ final class MemberProblemFinder {
         String lastKill = unconnected.agentStatus().kills().stream()
                 .filter(kill -> snapshot.timestampMillis() - kill.atMillis() < RECENT_KILL_MILLIS)
                 .map(kill -> ". The arbiter last killed the server at " + Instant.ofEpochSecond(kill.atMillis() / 1_000)
-                        + ": " + kill.reason())
+                        + ": " + kill.detail())
                 .reduce("", (earlier, later) -> later);
         return Problem.warning(
                 ProblemCode.AGENT_NOT_CONNECTED,

@@ -25,6 +25,7 @@ import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.goal.PreparationTask.Action;
 import org.haarbiter.common.model.goal.TargetRole;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.report.KillReason;
 import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.master.core.endpoints.CheckedEndpoint;
 import org.haarbiter.master.core.endpoints.EndpointCheck;
@@ -229,7 +230,7 @@ class StateCodecTest {
                 new MemberEntries.MemberFenced("g", 1, "b", "me", "its disk", 6),
                 new MemberEntries.SecretChanged("g", "0123456789abcdef", 6),
                 new MemberEntries.MemberAccepted("g", "x", new HostPort("x", 3306), "me", "a new replica", 6),
-                new MemberEntries.ServerKilled("g", "b", 5, "a drill", 6),
+                new MemberEntries.ServerKilled("g", "b", 5, KillReason.DRILL, "a drill", 6),
                 new MemberEntries.MemberUnfenced("g", "b", "me", "a new disk", 6),
                 new SwitchEntries.SwitchoverScheduled("g", new OperatorOverrides.Scheduled("b", 9, "me", "tonight"), 6),
                 new SwitchEntries.SwitchoverUnscheduled("g", 9, "me", "another night", 6),

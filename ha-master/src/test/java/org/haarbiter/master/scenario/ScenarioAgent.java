@@ -26,6 +26,7 @@ import org.haarbiter.common.model.report.ConnectivityFailure;
 import org.haarbiter.common.model.report.DataContents;
 import org.haarbiter.common.model.report.DataValidity;
 import org.haarbiter.common.model.report.Heartbeat;
+import org.haarbiter.common.model.report.KillReason;
 import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.common.model.report.PeerLeaseStatus;
 import org.haarbiter.common.model.report.PreparationStatus;
@@ -345,8 +346,10 @@ final class ScenarioAgent {
             case "data" ->
                 validity = DataValidity.valueOf(value.toUpperCase(Locale.ROOT).replace('-', '_'));
             case "killed" ->
-                kills.add(
-                        new ServerKill(MasterScenario.WALL_CLOCK_START_MILLIS + kills.size(), value.replace('_', ' ')));
+                kills.add(new ServerKill(
+                        MasterScenario.WALL_CLOCK_START_MILLIS + kills.size(),
+                        KillReason.FENCE_TIMEOUT,
+                        value.replace('_', ' ')));
             case "cause" ->
                 cause = StateCause.valueOf(value.toUpperCase(Locale.ROOT).replace('-', '_'));
             case "paused" -> pausedMillis = line.millis(value, "a pause");

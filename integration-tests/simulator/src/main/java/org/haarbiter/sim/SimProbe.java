@@ -272,7 +272,8 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
                 complete,
                 first.relayLogGeneration(),
                 0,
-                second.stoppedThreads());
+                second.stoppedThreads(),
+                false);
     }
 
     private static Observation inState(Observation observation, ServerState state) {

@@ -90,7 +90,8 @@ final class SimSearchAgent extends SimPollingAgent {
                 true,
                 "",
                 0,
-                ReplicationThreads.NONE);
+                ReplicationThreads.NONE,
+                false);
     }
 
     private static JsonNode documents(SimSearchCluster.Checkpoint checkpoint) {

@@ -643,7 +643,8 @@ final class SimServer extends SimProcess {
                 true,
                 generationText(),
                 0,
-                ReplicationThreads.NONE);
+                ReplicationThreads.NONE,
+                false);
     }
 
     private void replaceLog(List<Long> transactions) {
@@ -1791,7 +1792,8 @@ final class SimServer extends SimProcess {
                 true,
                 generationText(),
                 0,
-                stoppedThreads());
+                stoppedThreads(),
+                false);
         lastRunning = observation;
         return observation;
     }

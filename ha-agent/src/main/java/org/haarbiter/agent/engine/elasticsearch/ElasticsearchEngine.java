@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import org.haarbiter.agent.core.kill.KillRequest;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.EngineException;
@@ -78,7 +79,7 @@ public final class ElasticsearchEngine implements Engine {
     }
 
     @Override
-    public void onKill(Consumer<String> killListener) {
+    public void onKill(Consumer<KillRequest> killListener) {
         exitHandler.onKill(killListener);
     }
 

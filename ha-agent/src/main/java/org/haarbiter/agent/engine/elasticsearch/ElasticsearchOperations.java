@@ -12,6 +12,7 @@ import java.util.TreeSet;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import org.haarbiter.agent.core.kill.KillRequest;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.GracePeriod;
@@ -227,7 +228,9 @@ final class ElasticsearchOperations {
             if (System.nanoTime() - killNanos >= 0) {
                 exitHandler.kill(
                         node.process(),
-                        "its cluster must be fenced, which is not possible through node " + node.name());
+                        new KillRequest.FenceTimeout(
+                                "its cluster must be fenced, which is not possible through node " + node.name(),
+                                false));
                 return;
             }
             LockSupport.parkNanos(POLL_NANOS);
@@ -281,8 +284,11 @@ final class ElasticsearchOperations {
             }
             deadline = Math.max(minDeadline, System.nanoTime() + gracePeriod.remainingNanos());
         }
-        probe.monitor().writability().throwIfFenced(problem);
-        exitHandler.kill(node.process(), "the cluster could not be fenced in time: " + problem);
+        exitHandler.kill(
+                node.process(),
+                new KillRequest.FenceTimeout(
+                        "the cluster could not be fenced in time: " + problem,
+                        probe.monitor().writability().isFenced()));
     }
 
     /** Fetches the current cluster state, since the last probe may predate the block that rejected the request. */

@@ -511,7 +511,8 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
                 true,
                 "",
                 0,
-                ReplicationThreads.NONE);
+                ReplicationThreads.NONE,
+                false);
     }
 
     private TreeMap<String, HostPort> addresses(NodeProcess node, ElasticsearchClusterState clusterState) {

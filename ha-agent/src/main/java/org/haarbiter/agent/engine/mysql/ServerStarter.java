@@ -3,6 +3,7 @@ package org.haarbiter.agent.engine.mysql;
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import org.haarbiter.agent.core.kill.KillRequest;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.process.ServerProcess;
@@ -34,13 +35,13 @@ public final class ServerStarter implements AutoCloseable {
      */
     public EngineException killForWaitingCommits(ServerProcess server) throws EngineException {
         String reason = "it is no longer the primary, and only a restart removes its unacknowledged commits";
-        killForRestart(server, reason);
+        killForRestart(server, new KillRequest.UnacknowledgedCommits(reason));
         return new EngineException("the server was killed: " + reason);
     }
 
     /** Kills the server, and starts it again unless its supervisor does. */
-    public void killForRestart(ServerProcess server, String reason) throws EngineException {
-        local.kill(server, reason);
+    public void killForRestart(ServerProcess server, KillRequest request) throws EngineException {
+        local.kill(server, request);
         startUnlessSupervised(server);
     }
 

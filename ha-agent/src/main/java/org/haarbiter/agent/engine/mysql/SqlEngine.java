@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import org.haarbiter.agent.core.kill.KillRequest;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.EngineException;
@@ -315,7 +316,7 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
     }
 
     @Override
-    public final void onKill(Consumer<String> killListener) {
+    public final void onKill(Consumer<KillRequest> killListener) {
         local.exitHandler().onKill(killListener);
     }
 
@@ -330,14 +331,14 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
                 local.monitor().observe(Deadline.after(timeout).nanos());
         housekeeper.setResponsive(observation.state().acceptsCommands() && serverProbe.isVersionSupported());
         rebuilds.detectLogReset(observation);
-        afterProbe(observation);
+        observation = afterProbe(observation);
         // A shutdown changes that record without a response, and so does the first probe after it.
         return rebuilds.withRebuildProblem(
                 observation.withCancelledUpTo(statusReader().cancelledUpTo()));
     }
 
-    /** Called on the probe thread after every probe, even if the server is down. */
-    protected void afterProbe(Observation observation) {}
+    /** Called on the probe thread after every probe, even if the server is down. Returns what to report. */
+    protected abstract Observation afterProbe(Observation observation);
 
     private void onShutdown(String instance) {
         // The stop command may have ended with SIGKILL, but a drain leaves no commit for a crash recovery to remove.
@@ -579,7 +580,7 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
 
     @Override
     public final void kill() throws EngineException {
-        local.kill(local.process(), "a drill");
+        local.kill(local.process(), new KillRequest.Drill());
     }
 
     @Override

@@ -450,7 +450,8 @@ public final class SqlObserver implements AutoCloseable {
                 state == ServerState.RUNNING,
                 relayLog.generation(),
                 0,
-                status == null ? ReplicationThreads.NONE : status.stoppedThreads());
+                status == null ? ReplicationThreads.NONE : status.stoppedThreads(),
+                false);
     }
 
     private @Nullable String checkConnectionLimit(ReplicaStatus status) {

@@ -1,7 +1,5 @@
 package org.haarbiter.agent.engine.probe;
 
-import org.haarbiter.agent.engine.EngineException;
-
 /**
  * Tracks whether a server is known to be fenced. A probe result counts only if no command that enables writes ran
  * concurrently. Thread-safe.
@@ -56,19 +54,5 @@ public final class WritabilityTracker {
     /** True if this server process was observed fenced, and no command to enable writes has started since. */
     public synchronized boolean isFenced() {
         return fenced;
-    }
-
-    /**
-     * Call before a fence escalates to a kill. A slow server that accepts no writes is not killed; the fence is retried
-     * instead.
-     *
-     * @param reason why the fence command failed
-     * @throws EngineException if the server is {@link #fenced}
-     */
-    public void throwIfFenced(String reason) throws EngineException {
-        if (isFenced()) {
-            throw new EngineException(
-                    "fencing: " + reason + "; the server was last seen read-only, so it is not killed");
-        }
     }
 }

@@ -7,6 +7,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import org.haarbiter.agent.core.kill.KillRequest;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.EngineException;
@@ -83,7 +84,7 @@ public final class RedisClusterEngine implements Engine {
     }
 
     @Override
-    public void onKill(Consumer<String> killListener) {
+    public void onKill(Consumer<KillRequest> killListener) {
         exitHandler.onKill(killListener);
     }
 
@@ -94,7 +95,7 @@ public final class RedisClusterEngine implements Engine {
 
     @Override
     public void kill() throws EngineException {
-        exitHandler.kill(probe.monitor().requireKnown("killing").process(), "a drill");
+        exitHandler.kill(probe.monitor().requireKnown("killing").process(), new KillRequest.Drill());
     }
 
     /**

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import org.haarbiter.agent.core.kill.KillRequest;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.EngineException;
@@ -156,7 +157,7 @@ public final class RedisEngine implements Engine {
     // Lifecycle.
 
     @Override
-    public void onKill(Consumer<String> killListener) {
+    public void onKill(Consumer<KillRequest> killListener) {
         exitHandler.onKill(killListener);
     }
 

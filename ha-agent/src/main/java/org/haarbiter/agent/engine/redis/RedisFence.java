@@ -3,6 +3,7 @@ package org.haarbiter.agent.engine.redis;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import org.haarbiter.agent.core.kill.KillRequest;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.probe.ServerMonitor;
@@ -104,7 +105,9 @@ final class RedisFence {
                     && target.process().pollExit() == null) {
                 exitHandler.kill(
                         target.process(),
-                        "a command to enable writes timed out, and might be executed after the lease expires");
+                        new KillRequest.FenceTimeout(
+                                "a command to enable writes timed out, and might be executed after the lease expires",
+                                false));
             }
             throw e;
         }
@@ -167,9 +170,11 @@ final class RedisFence {
                 }
             }
         } while (gracePeriod.remainingNanos() > 0);
-        writability.throwIfFenced(reason);
         exitHandler.kill(
-                target.process(), "it could not be fenced before another member may become writable: " + reason);
+                target.process(),
+                new KillRequest.FenceTimeout(
+                        "it could not be fenced before another member may become writable: " + reason,
+                        writability.isFenced()));
         return false;
     }
 

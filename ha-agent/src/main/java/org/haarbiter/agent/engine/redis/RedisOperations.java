@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import org.haarbiter.agent.core.kill.KillRequest;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.GracePeriod;
@@ -122,7 +123,7 @@ final class RedisOperations {
     // Fencing.
 
     void kill() throws EngineException {
-        exitHandler.kill(monitor.requireKnown("killing").process(), "a drill");
+        exitHandler.kill(monitor.requireKnown("killing").process(), new KillRequest.Drill());
     }
 
     void fence(GracePeriod gracePeriod) throws EngineException {

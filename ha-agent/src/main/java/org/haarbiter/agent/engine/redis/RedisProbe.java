@@ -268,7 +268,8 @@ final class RedisProbe extends RedisServerProbe {
                 !info.loading(),
                 "",
                 0,
-                ReplicationThreads.NONE);
+                ReplicationThreads.NONE,
+                false);
         String limitMessage = rejectedConnections.message(
                 info.clients().connected(), info.clients().max());
         return limitMessage == null ? observation : observation.atConnectionLimit(limitMessage);

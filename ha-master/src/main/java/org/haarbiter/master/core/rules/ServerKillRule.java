@@ -24,7 +24,13 @@ final class ServerKillRule {
         String agent = kills.firstKey();
         ServerKill kill = kills.values().iterator().next();
         return new Fire(
-                new ServerKilled(snapshot.name(), agent, kill.atMillis(), kill.reason(), snapshot.timestampMillis()),
-                "the server of " + agent + " was killed: " + kill.reason());
+                new ServerKilled(
+                        snapshot.name(),
+                        agent,
+                        kill.atMillis(),
+                        kill.reason(),
+                        kill.detail(),
+                        snapshot.timestampMillis()),
+                "the server of " + agent + " was killed: " + kill.detail());
     }
 }

@@ -6,6 +6,7 @@ import static org.haarbiter.master.core.state.Entries.event;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -13,6 +14,7 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.report.KillReason;
 import org.haarbiter.master.core.state.audit.SwitchStep;
 import org.haarbiter.master.core.state.dns.ServingMembers;
 import org.haarbiter.master.core.state.dns.TrafficClass;
@@ -236,7 +238,8 @@ public final class MemberEntries {
      * @param atMillis see {@link org.haarbiter.common.model.report.ServerKill#atMillis}
      */
     @LogEntry.Kind("server-killed")
-    public record ServerKilled(String group, String agent, long atMillis, String reason, long timestampMillis)
+    public record ServerKilled(
+            String group, String agent, long atMillis, KillReason reason, String detail, long timestampMillis)
             implements OfGroup {
         @Override
         public @Nullable GroupChange change(Group current, ClusterState state, long index) {
@@ -244,9 +247,11 @@ public final class MemberEntries {
                     ? null
                     : GroupChange.of(
                                     current.withLoggedKill(agent, atMillis),
-                                    "the server of " + agent + " was killed: " + reason,
+                                    "the server of " + agent + " was killed: " + detail,
                                     "member",
                                     agent,
+                                    "kill_reason",
+                                    reason.name().toLowerCase(Locale.ROOT).replace('_', '-'),
                                     "killed_at",
                                     Instant.ofEpochMilli(atMillis).toString())
                             .by("agent " + agent);

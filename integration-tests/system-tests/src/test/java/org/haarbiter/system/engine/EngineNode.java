@@ -71,7 +71,8 @@ final class EngineNode<S extends DatabaseServer> implements AutoCloseable {
                 obs.fullResponse(),
                 obs.relayLogGeneration(),
                 obs.ageNanos(),
-                obs.stoppedThreads());
+                obs.stoppedThreads(),
+                obs.commitsStuck());
     }
 
     boolean canResetConnections() {

@@ -346,9 +346,9 @@ abstract class MariadbContract extends SqlContract {
         assertThat(localWrite.onExit().get(30, TimeUnit.SECONDS).exitValue()).isNotZero();
     }
 
-    /** Also without CAP_NET_ADMIN: nothing else ends the wait. */
+    /** Also without CAP_NET_ADMIN. */
     @Test
-    void serverIsKilledIfDisconnectedCommitCannotBeReleasedForBackup() throws Exception {
+    void fenceEndsDisconnectedCommitThatCannotBeReleasedForBackup() throws Exception {
         EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
         primary.server.executeAsRoot("SET sql_log_bin=0", "ALTER USER repl REQUIRE X509");
         startBlocked(primary, "INSERT INTO app.writes VALUES (1)", 1);
@@ -356,8 +356,20 @@ abstract class MariadbContract extends SqlContract {
 
         startOnSocket(primary, "BACKUP STAGE START;BACKUP STAGE BLOCK_COMMIT");
 
-        assertThat(primary.awaitState(ServerState.DEAD).detail()).contains("repeatedly failed to send");
+        endStuckCommitWithoutRestart(primary);
         assertThat(succeeded).isEmpty();
+    }
+
+    /** Does what the agent does about stuck commits. */
+    private void endStuckCommitWithoutRestart(EngineNode<SqlServer> primary) throws Exception {
+        String instance =
+                primary.await("stuck commits", Observation::commitsStuck).instance();
+        primary.engine.fence(EngineNode.TIMEOUT, () -> EngineNode.TIMEOUT.toNanos());
+        primary.engine.promote(new PromoteRequest(1, "", 1), () -> true, EngineNode.TIMEOUT);
+        Observation after = primary.await("writes", obs -> obs.writable() && !obs.commitsStuck());
+        assertThat(after.instance()).isEqualTo(instance);
+        assertThat(after.requiredAcks()).isEqualTo(1);
+        assertThat(rows(primary)).contains(1L);
     }
 
     private Process startOnSocket(EngineNode<SqlServer> node, String sql) throws IOException {
@@ -390,9 +402,9 @@ abstract class MariadbContract extends SqlContract {
         assertThat(succeeded).isEmpty();
     }
 
-    /** The kill is not repeated: the next stalled commit stays killable. */
+    /** The fence is not repeated: the next stalled commit stays killable. */
     @Test
-    void serverIsKilledOnceIfAgentCannotAcknowledgeDisconnectedCommit() throws Exception {
+    void serverIsFencedOnceIfAgentCannotAcknowledgeDisconnectedCommit() throws Exception {
         EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
         assumeTrue(primary.canResetConnections(), "needs SOCK_DESTROY");
         primary.server.executeAsRoot("SET sql_log_bin=0", "ALTER USER repl REQUIRE X509");
@@ -404,10 +416,8 @@ abstract class MariadbContract extends SqlContract {
             assertThatThrownBy(() -> primary.engine.releaseCommits(logged, EngineNode.TIMEOUT))
                     .isInstanceOf(EngineException.class);
         }
-        assertThat(primary.awaitState(ServerState.DEAD).detail()).contains("repeatedly failed to send");
+        endStuckCommitWithoutRestart(primary);
 
-        primary.awaitState(ServerState.RUNNING);
-        primary.engine.promote(new PromoteRequest(2, "", 1), () -> true, EngineNode.TIMEOUT);
         startBlocked(primary, "INSERT INTO app.writes VALUES (2)", 1);
         primary.await("a stall", obs -> obs.waitingMillis() > 1_000);
         primary.engine.releaseCommits(query(primary, "SELECT @@global.gtid_binlog_state"), EngineNode.TIMEOUT);

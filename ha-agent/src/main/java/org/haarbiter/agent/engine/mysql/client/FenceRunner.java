@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import org.haarbiter.agent.core.kill.KillRequest;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
@@ -166,18 +167,23 @@ public final class FenceRunner implements AutoCloseable {
     }
 
     /**
-     * Kills a server that may be writable, as the last step of a fence. A server that was last seen fenced, such as one
-     * that is starting, is not killed for being slow; the fence is retried instead. So it is for a server that no
-     * client can reach, as in a shutdown, unless its commits were stalled: those may block the shutdown, and only a
-     * crash recovery removes them.
+     * Kills the server as the last step of a fence.
+     *
+     * @throws EngineException if it need not or cannot be killed; the fence is then retried
      */
-    public void killUnlessFenced(ServerProcess target, String reason) throws EngineException {
-        local.monitor().writability().throwIfFenced(reason);
+    public void killUnlessFenced(ServerProcess target, String failure) throws EngineException {
         Observation last = local.monitor().last();
-        if ((last == null || last.waitingMillis() <= 0) && isSocketClosed() && !target.mayServeClients()) {
-            throw new EngineException("fencing: the server has no clients and accepts none, so it is not killed");
-        }
-        local.kill(target, "it could not be fenced before another member may become writable: " + reason);
+        boolean fenced = local.monitor().writability().isFenced();
+        boolean stalled = last != null && last.waitingMillis() > 0;
+        // Looking for clients takes time, so it is skipped if they do not matter.
+        boolean mayHaveClients = fenced || stalled || !isSocketClosed() || target.mayServeClients();
+        local.kill(
+                target,
+                new KillRequest.FenceTimeout(
+                        "it could not be fenced before another member may become writable: " + failure,
+                        fenced,
+                        mayHaveClients,
+                        stalled));
     }
 
     /**

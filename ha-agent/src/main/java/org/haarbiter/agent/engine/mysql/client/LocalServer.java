@@ -5,6 +5,7 @@ import java.net.ConnectException;
 import java.security.GeneralSecurityException;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
+import org.haarbiter.agent.core.kill.KillRequest;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.probe.ServerMonitor;
 import org.haarbiter.agent.engine.probe.ServerProbe;
@@ -222,8 +223,8 @@ public final class LocalServer {
         }
     }
 
-    public void kill(ServerProcess target, String reason) throws EngineException {
-        exitHandler.kill(target, reason);
+    public void kill(ServerProcess target, KillRequest request) throws EngineException {
+        exitHandler.kill(target, request);
     }
 
     public int resetConnections() {

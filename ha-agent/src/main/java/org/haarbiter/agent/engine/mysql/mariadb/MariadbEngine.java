@@ -117,13 +117,13 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    protected void afterProbe(Observation observation) {
-        waitingCommits.afterProbe(observation);
+    protected Observation afterProbe(Observation observation) {
         if (observation.writable()
                 && local.isAdopted()
                 && serverIds.onWriter(observation.instance(), observation.serverId())) {
             housekeeper.wakeUp();
         }
+        return waitingCommits.afterProbe(observation);
     }
 
     @Override

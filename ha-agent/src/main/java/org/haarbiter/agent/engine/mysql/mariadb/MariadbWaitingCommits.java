@@ -62,9 +62,9 @@ import org.slf4j.LoggerFactory;
  * #remove                  | an offline server is sealed, or follows another         | rolled back | nothing
  * #complete                | the server is offline, and the failover may need its    | completes   | nothing
  *                          | position, or #remove or #keepForPromotion is impossible |             |
+ *                          | (#afterProbe has it fenced if the agent's acks fail)    |             |
  * BlockedCloneResolver     | it has waited 5 s, and blocks the backup for a rebuild  | completes   | nothing
  * #disableOnReplica        | it is the applier's, on a former primary                | completes   | no client
- * #killIfNoAckCanCome      | the agent's own acks keep failing                       | (3)         | nothing
  * ShutdownGuard's kill     | a shutdown begins after KILL SOFT                       | (3)         | nothing
  * the fence's kill         | the server cannot be fenced in time                     | (3)         | nothing
  * a crash                  | at any time                                             | (3)         | nothing
@@ -300,31 +300,18 @@ final class MariadbWaitingCommits implements ShutdownGuard.WaitingCommits {
         }
     }
 
-    void afterProbe(Observation observation) {
+    /**
+     * After {@code KILL SOFT}, only an ack or turning semi-sync off ends a wait. If the agent cannot send the ack, it
+     * asks for a fence, after which {@link #keepForPromotion} can turn semi-sync off without telling any client.
+     */
+    Observation afterProbe(Observation observation) {
         cancelledCommits.retryWrite();
         if (observation.waitingMillis() <= 0) {
             stallResolver.agentReplica().onProgress();
-        } else if (local.isAdopted()) {
-            killIfNoAckCanCome(observation);
         }
-    }
-
-    /**
-     * Kills a server whose stalled commits would wait forever, because after {@code KILL SOFT} only an ack ends their
-     * wait. No client was told of these commits.
-     */
-    private void killIfNoAckCanCome(Observation observation) {
-        AgentReplica agentReplica = stallResolver.agentReplica();
-        ServerProcess server = local.monitor().server();
-        if (server == null || server.killProblem() != null || !observation.responded() || !agentReplica.hasFailed()) {
-            return;
-        }
-        try {
-            agentReplica.onKilled();
-            starter.killForRestart(server, "its commits wait for an ack that the agent has repeatedly failed to send");
-        } catch (EngineException e) {
-            LOG.warn("cannot kill the server, whose commits would wait forever: {}", e.getMessage());
-        }
+        return local.isAdopted() && stallResolver.agentReplica().hasFailed()
+                ? observation.withCommitsStuck()
+                : observation;
     }
 
     /**

@@ -149,8 +149,9 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    protected void afterProbe(Observation observation) {
+    protected Observation afterProbe(Observation observation) {
         waitingCommits.afterProbe(observation);
+        return observation;
     }
 
     @Override

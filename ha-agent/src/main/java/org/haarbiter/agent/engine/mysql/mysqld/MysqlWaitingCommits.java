@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import org.haarbiter.agent.core.kill.KillRequest;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.mysql.ServerStarter;
@@ -223,7 +224,8 @@ final class MysqlWaitingCommits implements ShutdownGuard.WaitingCommits {
                 if (server.killProblem() == null) {
                     starter.killForRestart(
                             server,
-                            "it is deadlocked, as when an account statement waits for an ack and keeps the replicas from logging in");
+                            new KillRequest.Deadlock(
+                                    "it is deadlocked, as when an account statement waits for an ack and keeps the replicas from logging in"));
                 }
             } catch (EngineException e) {
                 LOG.warn("cannot kill the deadlocked server: {}", e.getMessage());

@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
  * Connects the agent to its own MariaDB server as a semi-sync replica, for a moment. The server takes the position at
  * which such a replica starts as an ack ({@code dump_start} in {@code sql/semisync_master.cc}). That ends the wait of a
  * session that {@code KILL SOFT} has disconnected, which no other kill can. If the agent {@linkplain #hasFailed fails}
- * at that, only a restart does. Thread-safe.
+ * at that, the server must be fenced. Thread-safe.
  */
 public final class AgentReplica {
     private static final Logger LOG = LoggerFactory.getLogger(AgentReplica.class);
@@ -45,9 +45,7 @@ public final class AgentReplica {
     /** The failed acks since commits began to wait. */
     private final AtomicInteger failures = new AtomicInteger();
 
-    /** True if a restart would not cure the last failure, as when the account requires a client certificate. */
-    private volatile boolean rejected;
-
+    /** True if no wait may depend on an ack of the agent, as when the account requires a client certificate. */
     private volatile boolean disabled;
 
     /** A position in the binary log; the file name has no directory. */
@@ -59,11 +57,11 @@ public final class AgentReplica {
 
     /**
      * The end of the binary log; null if the agent cannot acknowledge it, because it cannot see the file or
-     * {@linkplain #onKilled log in}. SHOW MASTER STATUS would block behind waiting commits.
+     * {@linkplain #hasFailed has failed}. SHOW MASTER STATUS would block behind waiting commits.
      */
     public @Nullable LogPosition endOfLog(
             ReconnectingMysqlConnection connection, ServerProcess server, Deadline deadline) throws MysqlException {
-        if (disabled) {
+        if (disabled || hasFailed()) {
             return null;
         }
         List<QueryResult> results = connection.run(
@@ -99,10 +97,9 @@ public final class AgentReplica {
             }
             sendAck(position, connection, server, deadline);
         } catch (MysqlException e) {
-            // A full server is no reason for a kill: ConnectionReserve makes room.
+            // A full server is no reason for a fence: ConnectionReserve makes room.
             if (!e.isTooManyConnections()) {
-                rejected = position != null && e.kind() != MysqlException.Kind.TIMEOUT;
-                failures.incrementAndGet();
+                onFailure(position != null && e.kind() != MysqlException.Kind.TIMEOUT);
             }
             throw e;
         }
@@ -118,10 +115,8 @@ public final class AgentReplica {
         failures.set(0);
     }
 
-    /** Records a kill for {@link #hasFailed}. If the next ack would fail too, no later wait may depend on one. */
-    public void onKilled() {
-        failures.set(0);
-        if (rejected) {
+    private void onFailure(boolean rejected) {
+        if (failures.incrementAndGet() == MAX_FAILURES && rejected) {
             disabled = true;
             LOG.warn("the agent cannot connect to its server as a replica: until it restarts, it only resets the"
                     + " connections of stalled commits");

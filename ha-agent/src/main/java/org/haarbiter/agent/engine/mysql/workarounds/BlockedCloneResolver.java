@@ -148,7 +148,7 @@ final class BlockedCloneResolver implements AutoCloseable {
             if (!reset
                     && !hasKilledWaiter(connection, server, deadline)
                     && (end == null || !agentReplica.mayConnect(deadline))) {
-                // After KILL SOFT, only a kill of the server would end the wait. A killed waiter needs that anyway.
+                // After KILL SOFT, only a fence would end the wait. A killed waiter needs that anyway.
                 LOG.warn("cannot release the waiting commits: the agent can neither reset connections nor send an ack");
                 return;
             }

@@ -5,6 +5,7 @@ import java.util.Collection;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Supplier;
+import org.haarbiter.agent.core.kill.KillRequest;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
@@ -148,7 +149,10 @@ public final class ShutdownGuard {
     /** Returns false if the server could not be killed. */
     private boolean kill(ServerProcess server) {
         try {
-            local.kill(server, "it is shutting down while its commits wait for acks that cannot come");
+            local.kill(
+                    server,
+                    new KillRequest.UnacknowledgedCommits(
+                            "it is shutting down while its commits wait for acks that cannot come"));
             return true;
         } catch (EngineException e) {
             LOG.warn("cannot kill the server, whose shutdown may acknowledge its waiting commits: {}", e.getMessage());

@@ -209,7 +209,8 @@ final class StalledCommitGuard {
         String host = waiting.text(0, "HOST");
         int port = portOf(host);
         boolean disconnected = port > 0;
-        // Only an ack ends the wait after this kill. If the replica's is lost, the agent sends one or kills the server.
+        // Only an ack ends the wait after this kill. If the replica's is lost, the agent sends one. A shutdown
+        // would hang, so the agent must be able to kill the server.
         if (disconnected
                 && server.killProblem() == null
                 && agentReplica.endOfLog(connection, server, deadline) != null) {
