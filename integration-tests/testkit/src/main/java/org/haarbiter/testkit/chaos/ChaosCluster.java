@@ -139,6 +139,8 @@ final class ChaosCluster implements AutoCloseable {
                 host(name).restart();
                 yield () -> {};
             }
+            case SHUTDOWN -> host(name).shutDown();
+            case DISK_FULL -> host(name).fillDisks();
             case KILL_AGENT -> {
                 host(name).killAgent();
                 yield () -> {};

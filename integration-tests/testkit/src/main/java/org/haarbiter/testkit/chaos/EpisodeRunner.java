@@ -242,6 +242,7 @@ final class EpisodeRunner {
         }
         HistoryChecker.CheckResult history = verifier.checkHistory(switches, stored);
         checkLoss(clients, history.lost(), switches);
+        checkKills(switches);
         // Without a leader, the sequence of primaries is unknown.
         addFirst(Kind.TWO_WRITERS, after == null ? List.of() : RunVerifier.twoWriters(history));
         // A fenced Redis primary answers reads while it is cut off. Random runs report that known failure; the soak
@@ -615,6 +616,19 @@ final class EpisodeRunner {
                         .stream())
                 .findFirst()
                 .ifPresent(violations::add);
+    }
+
+    private void checkKills(List<SwitchView> switches) {
+        boolean replaced = switches.stream().anyMatch(view -> !view.to().equals(before.primary()));
+        for (EventView kill :
+                events().filter(event -> event.kind().equals("server-killed")).toList()) {
+            Set<ScheduledFault.Kind> kinds = faults.stream()
+                    .filter(fault ->
+                            roles.hosts(fault.target()).contains(kill.details().get("member")))
+                    .map(ScheduledFault::kind)
+                    .collect(Collectors.toSet());
+            KillChecks.check(kill, kinds, replaced).ifPresent(violations::add);
+        }
     }
 
     private long nextSurvivorMillis(SiteClients clients, Set<Long> lost, Acknowledgement lostWrite) {

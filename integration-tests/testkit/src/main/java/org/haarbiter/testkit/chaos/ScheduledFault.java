@@ -37,6 +37,8 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
         PAUSE(2),
         POWER_OFF(5),
         RESTART(2),
+        SHUTDOWN(2),
+        DISK_FULL(2),
         KILL_AGENT(1),
         SWITCHOVER(3),
         ISOLATE(2),
@@ -66,14 +68,19 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
 
         /** True if a server that it hits may be restarted, by the fault or by its agent. */
         boolean mayRestartServer() {
-            return this == KILL || this == HANG || this == POWER_OFF || this == RESTART;
+            return this == KILL
+                    || this == HANG
+                    || this == POWER_OFF
+                    || this == RESTART
+                    || this == SHUTDOWN
+                    || this == DISK_FULL;
         }
 
         boolean appliesTo(Target target) {
             return switch (this) {
                 case SWITCHOVER -> target == Target.PRIMARY;
                 case CUT_LINK -> target == Target.SITE;
-                case KILL_AGENT -> target.memberIndex >= 0;
+                case KILL_AGENT, SHUTDOWN, DISK_FULL -> target.memberIndex >= 0;
                 case KILL, HANG, RESTART, PAUSE -> !target.isSite();
                 case POWER_OFF, ISOLATE, DROP_INBOUND, DROP_OUTBOUND, CUT_MEMBERS, CUT_MASTERS, PACKET_LOSS -> true;
             };

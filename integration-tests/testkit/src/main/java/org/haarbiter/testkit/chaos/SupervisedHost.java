@@ -59,6 +59,11 @@ final class SupervisedHost {
     private final @Nullable Service agent;
     private final List<String> unexpectedExits = new ArrayList<>();
     private int powerCuts;
+    private int fullDisks;
+
+    /** The last server process that has run on a full disk. */
+    private long fullDiskPid;
+
     private int pauses;
     private int hangs;
     private long hungPid;
@@ -127,7 +132,8 @@ final class SupervisedHost {
             service.exitedNanos = System.nanoTime();
             service.hookDue = true;
             int exitCode = service.process.exitCode();
-            if (pid != service.stoppedPid && !(isServer && AGENT_CAUSED_EXITS.contains(exitCode))) {
+            boolean expected = AGENT_CAUSED_EXITS.contains(exitCode) || fullDisks > 0 || pid == fullDiskPid;
+            if (pid != service.stoppedPid && !(isServer && expected)) {
                 unexpectedExits.add(
                         (service == agent ? "the agent of " : "") + node.name() + " exited with " + exitCode);
             }
@@ -158,11 +164,36 @@ final class SupervisedHost {
 
     /** Kills the server or master, and keeps it down. */
     synchronized Closeable kill() {
-        main.holds++;
         killProcess(main);
+        return keepDown();
+    }
+
+    /** Sends SIGTERM to the server without the unit's stop command, as in a container, and keeps it down. */
+    synchronized Closeable shutDown() {
+        restart();
+        return keepDown();
+    }
+
+    private Closeable keepDown() {
+        main.holds++;
         return () -> {
             synchronized (this) {
                 main.holds--;
+            }
+        };
+    }
+
+    /** Leaves no free space for the server and its agent. The server may exit for that reason. */
+    synchronized Closeable fillDisks() throws IOException {
+        if (fullDisks++ == 0 && powerCuts == 0) {
+            disks.fill(node.name());
+        }
+        return () -> {
+            synchronized (this) {
+                fullDiskPid = main.process.pid();
+                if (--fullDisks == 0 && powerCuts == 0) {
+                    disks.freeSpace(node.name());
+                }
             }
         };
     }
@@ -242,6 +273,9 @@ final class SupervisedHost {
                 }
                 if (--powerCuts == 0) {
                     disks.powerOn(node.name());
+                    if (fullDisks == 0) {
+                        disks.freeSpace(node.name());
+                    }
                 }
             }
         };

@@ -58,6 +58,20 @@ public final class TestDisks {
         }
     }
 
+    /** Takes all free space of a master or member. */
+    public void fill(String host) throws IOException {
+        for (LoopbackDisk disk : of(host)) {
+            disk.fill();
+        }
+    }
+
+    /** Releases the space that {@link #fill} has taken, if any. */
+    public void freeSpace(String host) throws IOException {
+        for (LoopbackDisk disk : of(host)) {
+            disk.freeSpace();
+        }
+    }
+
     private List<LoopbackDisk> of(String host) {
         List<LoopbackDisk> found = disks.get(host);
         if (found == null) {
