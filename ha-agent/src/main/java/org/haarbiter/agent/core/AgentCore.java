@@ -219,6 +219,13 @@ public final class AgentCore {
         lease.reset();
     }
 
+    /** Records that this agent has killed the process that it last observed. */
+    public void onServerKilled() {
+        if (lastObservation != null) {
+            completeness.onKilled(lastObservation);
+        }
+    }
+
     /** Records that the server process has exited or is exiting. The process watch detects this sooner than a probe. */
     public void onProcessExit(String instance, String evidence) {
         Observation last = lastObservation;
@@ -864,7 +871,7 @@ public final class AgentCore {
                         !completeness.startConfirmed(),
                         server.data().empty(),
                         server.data().purged(),
-                        server.data().lostMillis(),
+                        completeness.lostMillis(server),
                         server.data().prior(),
                         server.data().contents()),
                 identity.electable() && valid ? server.priority() : 0,

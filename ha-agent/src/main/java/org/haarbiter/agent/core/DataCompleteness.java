@@ -2,6 +2,7 @@ package org.haarbiter.agent.core;
 
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.ObservedData;
 import org.haarbiter.common.model.goal.Goal;
 import org.haarbiter.common.model.goal.RoleGoal;
 import org.haarbiter.common.model.goal.TargetRole;
@@ -57,6 +58,12 @@ final class DataCompleteness {
     /** See {@link #startConfirmed}. */
     private boolean startConfirmed;
 
+    /** The last observation of a primary that this agent has killed, until the next process has shown its position. */
+    private @Nullable Observation killedPrimary;
+
+    /** See {@link #lostMillis}. */
+    private boolean keptAllAfterKill;
+
     private boolean goalSeen;
     private boolean observeGoalSeen;
 
@@ -111,12 +118,17 @@ final class DataCompleteness {
     }
 
     /**
-     * True if this server process has caught up with a primary, was promoted, or was running before its member was
-     * adopted. Until then a restart is indistinguishable from a restore. Always true for a stream-fed member, because
+     * True if this server process has caught up with a primary, was promoted, was running before its member was
+     * adopted, or {@linkplain #onKilled has all data of the one that this agent killed}. Until then a restart is indistinguishable from a restore. Always true for a stream-fed member, because
      * the stream replays what a restore removes.
      */
     boolean startConfirmed() {
         return startConfirmed || capabilities.protocol().streamed();
+    }
+
+    /** What the server's restart has lost, as in {@link ObservedData#lostMillis}. */
+    long lostMillis(Observation server) {
+        return keptAllAfterKill ? 0 : server.data().lostMillis();
     }
 
     boolean caughtUp() {
@@ -172,6 +184,7 @@ final class DataCompleteness {
     /** Records that the server process has changed. */
     void onRestart() {
         startConfirmed = false;
+        keptAllAfterKill = false;
         caughtUp = false;
         catchUpTarget = "";
         complete &= capabilities.historySurvivesRestart();
@@ -181,6 +194,30 @@ final class DataCompleteness {
         relayLogIntact = false;
         barrierReached = false;
         mayHaveWritten = false;
+    }
+
+    /**
+     * Records that this agent has killed the server. The agent was watching it to the end and its host stayed up, so
+     * the next process has the same files if it has every commit that had begun by the last probe.
+     */
+    void onKilled(Observation last) {
+        boolean conclusive = capabilities.historySurvivesRestart()
+                && capabilities.protocol().gtidBased()
+                && startConfirmed
+                && complete
+                && last.source() == null
+                && last.hasValidData()
+                && !last.checks().unsafeSettings();
+        killedPrimary = conclusive ? last : null;
+    }
+
+    private void compareWithKilledPrimary(Observation killed, Observation current) {
+        killedPrimary = null;
+        keptAllAfterKill = current.hasValidData()
+                && current.serverId().equals(killed.serverId())
+                && covers(current.applied(), killed.received())
+                && covers(current.applied(), killed.ackStatus().waitingCommits());
+        startConfirmed |= keptAllAfterKill;
     }
 
     /** Records that the masters made the server writable, which implies that they verified its data. */
@@ -227,6 +264,10 @@ final class DataCompleteness {
             startConfirmed |= current.instance().equals(completeInstance);
             // A replica that was already replicating when this agent started keeps serving reads.
             caughtUp = before == null && current.receiving() && !current.data().empty();
+        }
+        Observation killed = killedPrimary;
+        if (killed != null && current.fullResponse() && !current.instance().equals(killed.instance())) {
+            compareWithKilledPrimary(killed, current);
         }
         if (hasNewRelayLog(current)) {
             onNewRelayLog(current);

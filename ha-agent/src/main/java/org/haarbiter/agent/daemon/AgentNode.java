@@ -25,6 +25,7 @@ import org.haarbiter.agent.core.AnnouncedStop;
 import org.haarbiter.agent.core.HostStatus;
 import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.core.SwitchoverWait;
+import org.haarbiter.agent.core.kill.KillRequest;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.LogTruncator;
 import org.haarbiter.agent.engine.ManagedAccounts;
@@ -53,6 +54,7 @@ import org.haarbiter.common.model.goal.TargetRole;
 import org.haarbiter.common.model.report.ConnectivityFailure;
 import org.haarbiter.common.model.report.DataValidity;
 import org.haarbiter.common.model.report.Heartbeat;
+import org.haarbiter.common.model.report.KillReason;
 import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.report.SwitchoverRequest;
@@ -227,7 +229,7 @@ public final class AgentNode implements AutoCloseable {
         this.replicationFile = MarkerFile.replication(stateDirectory);
         this.replyGate = new ReplyGateHolder(
                 identity.address(), virtualIps == null ? List.of() : virtualIps.addresses(), timing);
-        engine.onKill(kill -> killFile.record(System.currentTimeMillis(), kill.reason(), kill.detail()));
+        engine.onKill(this::onServerKilled);
         LeaseHandoverFile.Handover handover =
                 leaseHandover.consume(TimeUnit.MILLISECONDS.toNanos(timing.leaseMillis()));
         long handedOverNanos = handover.remainingNanos();
@@ -545,6 +547,14 @@ public final class AgentNode implements AutoCloseable {
             serverStatus = report.fencedEpoch() > 0 ? "fenced" : "server is read-only";
         }
         return mastersConnected() + " of " + masters.all().size() + " masters connected; " + serverStatus;
+    }
+
+    private void onServerKilled(KillRequest kill) {
+        killFile.record(System.currentTimeMillis(), kill.reason(), kill.detail());
+        // A drill must look like a crash.
+        if (kill.reason() != KillReason.DRILL) {
+            loop.post(core::onServerKilled);
+        }
     }
 
     private void onSourceMoved(HostPort source) {

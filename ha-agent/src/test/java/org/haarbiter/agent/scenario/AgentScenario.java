@@ -147,6 +147,10 @@ final class AgentScenario {
                 line.requireAtMost(2);
                 agent.onStepFinished(takeStep(line), problem, nowNanos);
             }
+            case "killed" -> {
+                line.requireAtMost(0);
+                agent.onServerKilled();
+            }
             case "exited" -> {
                 String evidence = line.argument(0, "evidence").replace('_', ' ');
                 line.requireAtMost(1);

@@ -1141,5 +1141,15 @@ final class MutantCatalog {
                     "a Redis replica from before the primary's selection rules out its restore",
                     master("rules/selection/RestoreCheck"),
                     "member.descendsFrom(position, group)",
-                    "member.positionWithAncestors().covers(position)"));
+                    "member.positionWithAncestors().covers(position)"),
+            scenarioMutant(
+                    "a killed primary that restarts with less data confirms its start",
+                    agent("DataCompleteness"),
+                    "&& covers(current.applied(), killed.received())",
+                    ""),
+            scenarioMutant(
+                    "a primary that its own agent has restarted waits for a lost site",
+                    master("rules/selection/LosslessProof"),
+                    " && !confirmed;",
+                    ";"));
 }

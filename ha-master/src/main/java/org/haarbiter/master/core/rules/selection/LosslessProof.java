@@ -3,6 +3,7 @@ package org.haarbiter.master.core.rules.selection;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.HighWaterMarks;
@@ -119,8 +120,11 @@ public final class LosslessProof {
         return primary.data().isComplete() && !needsOthers && !primary.mayBeClone(snapshot.adopted());
     }
 
+    /** A primary's agent confirms a restart only if it has killed the server itself, and found all its data again. */
     static boolean needsReplicasProof(Group group, ReceivedReport primary) {
-        return group.isLosslessByAcks() && group.commitsWait() && primary.wasRestarted(group);
+        MemberReport.DataStatus data = primary.report().data();
+        boolean confirmed = !data.unconfirmedStart() && data.lostMillis() == 0;
+        return group.isLosslessByAcks() && group.commitsWait() && primary.wasRestarted(group) && !confirmed;
     }
 
     /** True if the position has the acknowledged writes that members were seen to apply and have lost since. */
