@@ -4,6 +4,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
@@ -33,6 +34,7 @@ import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.chaos.Violation.Kind;
@@ -90,6 +92,8 @@ final class EpisodeRunner {
     private final List<Violation> violations = new ArrayList<>();
     private final List<String> notes = new CopyOnWriteArrayList<>();
     private final List<Closeable> unhealed = new CopyOnWriteArrayList<>();
+
+    private boolean awaitsOperator;
 
     /** As of the start of the last incident. */
     private volatile List<WhyView.Guarantee> guarantees;
@@ -286,7 +290,7 @@ final class EpisodeRunner {
                         String.valueOf(after),
                         String.valueOf(cluster.api().why(TestCluster.GROUP))),
                 timeline.draw(cluster.servers().group().servers(), clients.acks(), history.lost(), switches),
-                violations.isEmpty() && faults.stream().noneMatch(ScheduledFault::isPermanent));
+                violations.isEmpty() && !awaitsOperator && faults.stream().noneMatch(ScheduledFault::isPermanent));
     }
 
     private static boolean isCoolingDown(GroupView group) {
@@ -505,15 +509,37 @@ final class EpisodeRunner {
         Polling.becomesTrue(REDUNDANCY_TIMEOUT, POLL_INTERVAL, () -> {
             GroupView group = chaos.isUpExcept(lostHosts) ? cluster.api().group(TestCluster.GROUP) : null;
             redundant.set(group != null && condition.test(group));
+            if (group != null && keepsCommitsOfShutdown(group)) {
+                awaitsOperator = true;
+                return true;
+            }
             if (group == null || automaticRebuilds || group.members().stream().noneMatch(ArbiterApi::needsRebuild)) {
                 progressNanos.set(System.nanoTime());
             }
             return redundant.get() || System.nanoTime() - progressNanos.get() > 2 * SETTLING_TIME.toNanos();
         });
-        if (!redundant.get()) {
+        if (awaitsOperator) {
+            notes.add("a shutdown has completed commits without an ack, so only an operator may rebuild that member");
+        } else if (!redundant.get()) {
             violations.add(new Violation(Kind.DEGRADED, "redundancy did not return. " + diagnosis()));
         }
         return redundant.get();
+    }
+
+    /** True if a member that was shut down reports possibly lost writes. The checks of the data still apply. */
+    private boolean keepsCommitsOfShutdown(GroupView group) {
+        return group.members().stream()
+                .filter(member -> !Collections.disjoint(faultsOf(member.name()), KillChecks.STOPS))
+                .flatMap(member -> member.problems().stream())
+                .anyMatch(problem ->
+                        problem.code() == ProblemCode.ERRANT_TRANSACTIONS && problem.severity() == Severity.CRITICAL);
+    }
+
+    private Set<ScheduledFault.Kind> faultsOf(@Nullable String host) {
+        return faults.stream()
+                .filter(fault -> roles.hosts(fault.target()).stream().anyMatch(name -> name.equals(host)))
+                .map(ScheduledFault::kind)
+                .collect(Collectors.toSet());
     }
 
     private boolean isRedundant(GroupView group) {
@@ -622,12 +648,8 @@ final class EpisodeRunner {
         boolean replaced = switches.stream().anyMatch(view -> !view.to().equals(before.primary()));
         for (EventView kill :
                 events().filter(event -> event.kind().equals("server-killed")).toList()) {
-            Set<ScheduledFault.Kind> kinds = faults.stream()
-                    .filter(fault ->
-                            roles.hosts(fault.target()).contains(kill.details().get("member")))
-                    .map(ScheduledFault::kind)
-                    .collect(Collectors.toSet());
-            KillChecks.check(kill, kinds, replaced).ifPresent(violations::add);
+            KillChecks.check(kill, faultsOf(kill.details().get("member")), replaced)
+                    .ifPresent(violations::add);
         }
     }
 

@@ -10,7 +10,8 @@ import org.haarbiter.testkit.cluster.EnumNames;
 
 /** Checks that the faults of an episode justify the reason for which an agent has killed its server. Pure. */
 final class KillChecks {
-    private static final Set<Kind> STOPS = Set.of(Kind.RESTART, Kind.SHUTDOWN);
+    /** The faults that shut a server down. */
+    static final Set<Kind> STOPS = Set.of(Kind.RESTART, Kind.SHUTDOWN);
 
     /** The faults that keep a server from obeying a fence. */
     private static final Set<Kind> STALLS = Set.of(Kind.HANG, Kind.PAUSE, Kind.DISK_FULL, Kind.RESTART, Kind.SHUTDOWN);
