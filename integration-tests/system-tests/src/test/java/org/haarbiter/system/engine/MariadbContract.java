@@ -372,6 +372,23 @@ abstract class MariadbContract extends SqlContract {
         assertThat(rows(primary)).contains(1L);
     }
 
+    /** A retry would get XAER_NOTA, which a transaction manager takes for a success. */
+    @Test
+    void waitingXaCommitKeepsItsConnection() throws Exception {
+        EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
+        primary.engine.setRequiredAcks(1, 0, EngineNode.TIMEOUT);
+        primary.server.executeAsRoot(
+                "XA START 'x'", "INSERT INTO app.writes VALUES (1)", "XA END 'x'", "XA PREPARE 'x'");
+        primary.await("no acks", obs -> obs.requiredAcks() == 0);
+        primary.engine.setRequiredAcks(0, 1, EngineNode.TIMEOUT);
+        startBlocked(primary, "XA COMMIT 'x'", 1);
+
+        primary.await("a long stall", obs -> obs.waitingMillis() > 4_000);
+
+        assertThat(query(primary, "SELECT COMMAND FROM information_schema.PROCESSLIST WHERE INFO LIKE 'XA COMMIT%'"))
+                .isEqualTo("Query");
+    }
+
     private Process startOnSocket(EngineNode<SqlServer> node, String sql) throws IOException {
         Process client = new ProcessBuilder(
                         "mariadb",

@@ -70,7 +70,7 @@ final class StalledCommitGuard {
     private static final long BYTES_PER_MILLI = 12_500;
 
     private static final String WAITING_SESSION_SQL =
-            "SELECT ID, HOST, COMMAND, ROUND(TIME_MS) AS AGE FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%'";
+            "SELECT ID, HOST, COMMAND, ROUND(TIME_MS) AS AGE, INFO LIKE 'XA COMMIT%' AND INFO NOT LIKE '%ONE PHASE%' AS XA FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%'";
 
     private static final String IDLE_SESSIONS_SQL =
             "SELECT ID, USER FROM information_schema.PROCESSLIST WHERE COMMAND='Sleep' AND HOST LIKE '%:%'";
@@ -204,6 +204,11 @@ final class StalledCommitGuard {
             Deadline deadline)
             throws MysqlException {
         if (waiting.isEmpty() || lastSession.equals(server.instance() + " " + waiting.text(0, "ID"))) {
+            return;
+        }
+        if (waiting.number(0, "XA", 0) == 1) {
+            // Its transaction manager would retry, and take XAER_NOTA for a success, although the next primary may
+            // still have the transaction prepared. No driver sets a timeout for that statement.
             return;
         }
         String host = waiting.text(0, "HOST");
