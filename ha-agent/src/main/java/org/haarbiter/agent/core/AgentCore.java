@@ -199,7 +199,7 @@ public final class AgentCore {
             heartbeats.onProcessChanged();
             onProcessExited();
             reconciler.reset();
-            completeness.onRestart();
+            completeness.onRestart(startNanos);
         }
         if (before.isStandby() != after.isStandby()) {
             reconciler.onActiveAgentChanged();
@@ -220,9 +220,9 @@ public final class AgentCore {
     }
 
     /** Records that this agent has killed the process that it last observed. */
-    public void onServerKilled() {
+    public void onServerKilled(long nowNanos) {
         if (lastObservation != null) {
-            completeness.onKilled(lastObservation);
+            completeness.onKilled(lastObservation, nowNanos);
         }
     }
 
@@ -909,8 +909,8 @@ public final class AgentCore {
                 checks.delayed(),
                 checks.sentinelAttached(),
                 checks.backupPortUnavailable(),
-                server.problems().stream().anyMatch(problem -> problem.code() == ProblemCode.SEMI_SYNC_PLUGIN_MISSING),
-                server.problems().stream().anyMatch(problem -> problem.code() == ProblemCode.UNSAFE_SERVER_SETTING),
+                server.hasProblem(ProblemCode.SEMI_SYNC_PLUGIN_MISSING),
+                server.hasProblem(ProblemCode.UNSAFE_SERVER_SETTING),
                 checks.receivingLargeTransaction());
     }
 

@@ -3,6 +3,7 @@ package org.haarbiter.agent.core;
 import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ObservedData;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.goal.Goal;
 import org.haarbiter.common.model.goal.RoleGoal;
 import org.haarbiter.common.model.goal.TargetRole;
@@ -14,6 +15,12 @@ import org.jspecify.annotations.Nullable;
  * thread-safe.
  */
 final class DataCompleteness {
+    /**
+     * Longer than a supervisor takes to start a killed server, and shorter than an operator takes to notice the kill
+     * and restore a snapshot. The last probe may be too old to reveal that restore.
+     */
+    private static final long OWN_RESTART_NANOS = 60_000_000_000L;
+
     private final EngineCapabilities capabilities;
     private final String completeInstance;
     /**
@@ -60,6 +67,8 @@ final class DataCompleteness {
 
     /** The last observation of a primary that this agent has killed, until the next process has shown its position. */
     private @Nullable Observation killedPrimary;
+
+    private long ownRestartEndNanos;
 
     /** See {@link #lostMillis}. */
     private boolean keptAllAfterKill;
@@ -182,7 +191,8 @@ final class DataCompleteness {
     }
 
     /** Records that the server process has changed. */
-    void onRestart() {
+    void onRestart(long nowNanos) {
+        killedPrimary = nowNanos <= ownRestartEndNanos ? killedPrimary : null;
         startConfirmed = false;
         keptAllAfterKill = false;
         caughtUp = false;
@@ -197,18 +207,20 @@ final class DataCompleteness {
     }
 
     /**
-     * Records that this agent has killed the server. The agent was watching it to the end and its host stayed up, so
-     * the next process has the same files if it has every commit that had begun by the last probe.
+     * Records that this agent has killed the server. The next process has the same files if it appears within
+     * {@link #OWN_RESTART_NANOS}, and has every commit that had begun by the last probe.
      */
-    void onKilled(Observation last) {
+    void onKilled(Observation last, long nowNanos) {
         boolean conclusive = capabilities.historySurvivesRestart()
                 && capabilities.protocol().gtidBased()
                 && startConfirmed
                 && complete
                 && last.source() == null
                 && last.hasValidData()
-                && !last.checks().unsafeSettings();
+                // A kill can then lose rows whose transactions are in the position.
+                && !last.hasProblem(ProblemCode.UNSAFE_SERVER_SETTING);
         killedPrimary = conclusive ? last : null;
+        ownRestartEndNanos = nowNanos + OWN_RESTART_NANOS;
     }
 
     private void compareWithKilledPrimary(Observation killed, Observation current) {

@@ -553,7 +553,8 @@ public final class AgentNode implements AutoCloseable {
         killFile.record(System.currentTimeMillis(), kill.reason(), kill.detail());
         // A drill must look like a crash.
         if (kill.reason() != KillReason.DRILL) {
-            loop.post(core::onServerKilled);
+            long nowNanos = Ticker.SYSTEM.nanos();
+            loop.post(() -> core.onServerKilled(nowNanos));
         }
     }
 

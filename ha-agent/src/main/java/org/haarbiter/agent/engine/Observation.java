@@ -108,6 +108,10 @@ public record Observation(
         return data.validity();
     }
 
+    public boolean hasProblem(ProblemCode code) {
+        return problems.stream().anyMatch(problem -> problem.code() == code);
+    }
+
     /** True if the positions describe the data. */
     public boolean hasValidData() {
         return validity() == DataValidity.VALID;

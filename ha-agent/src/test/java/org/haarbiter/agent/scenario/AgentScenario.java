@@ -149,7 +149,7 @@ final class AgentScenario {
             }
             case "killed" -> {
                 line.requireAtMost(0);
-                agent.onServerKilled();
+                agent.onServerKilled(nowNanos);
             }
             case "exited" -> {
                 String evidence = line.argument(0, "evidence").replace('_', ' ');

@@ -6,6 +6,8 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ObservedData;
 import org.haarbiter.agent.engine.ReplicationThreads;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.report.AckStatus;
 import org.haarbiter.common.model.report.CheckResults;
 import org.haarbiter.common.model.report.ClusterNode;
@@ -44,6 +46,7 @@ final class ScenarioServer {
     private int requiredAcks;
     private long waitingMillis = -1;
     private boolean commitsStuck;
+    private boolean unsafeSettings;
     private String cancelledUpTo = "";
     private boolean sendsAcks;
     private long lagMillis;
@@ -102,6 +105,7 @@ final class ScenarioServer {
                 requiredAcks = value.equals("unknown") ? -1 : line.number(value, "a count, or unknown");
             case "commit-wait" -> waitingMillis = line.millis(value, "a commit wait");
             case "commits-stuck" -> commitsStuck = line.yesOrNo(value, setting);
+            case "unsafe-settings" -> unsafeSettings = line.yesOrNo(value, setting);
             case "cancelled" -> cancelledUpTo = value;
             default -> throw line.error("unknown setting '" + setting + "' (known: " + SETTINGS + ")");
         }
@@ -140,7 +144,7 @@ final class ScenarioServer {
                 new AckStatus(
                         syncReplicas, requiredAcks, waitingMillis, "", cancelledUpTo, "", ReplicaConnections.UNKNOWN),
                 sendsAcks,
-                List.of(),
+                unsafeSettings ? List.of(Problem.warning(ProblemCode.UNSAFE_SERVER_SETTING, "Unsafe.", "")) : List.of(),
                 new ObservedData(
                         rebuilding ? DataValidity.REBUILD_INTERRUPTED : DataValidity.VALID,
                         false,

@@ -630,7 +630,7 @@ final class SimAgent extends SimAgentProcess {
             schedule(Math.min(RECHECK_INTERVAL, gracePeriod) + 1_000, () -> onTimeout(running, true));
         } else if (fence) {
             server.crash("killed by its agent's fence");
-            running.core.onServerKilled();
+            running.core.onServerKilled(clock());
             world.supervise(server);
             running.finish(null);
         } else {
@@ -758,7 +758,7 @@ final class SimAgent extends SimAgentProcess {
                     world.invariants.checkRestartNeeded(server, running.goal, running.startNanos - running.epochNanos);
                     world.count("killed-for-waiting-commits");
                     server.crash("killed by its agent: commits that wait for an ack block read-only mode");
-                    running.core.onServerKilled();
+                    running.core.onServerKilled(clock());
                     world.supervise(server);
                 }
                 running.finish("setting read-only timed out");
