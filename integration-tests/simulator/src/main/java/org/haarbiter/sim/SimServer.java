@@ -535,7 +535,7 @@ final class SimServer extends SimProcess {
         if (persistence != 2) {
             prior = PriorPosition.NONE;
         } else if (caughtUp || prior.equals(PriorPosition.NONE)) {
-            prior = new PriorPosition(ReplicationOffset.withAncestors(offset(), recordedOffset), 0, false);
+            prior = recordedPrior();
         }
         lostMillis = persistence == 2 && (caughtUp || lostMillis == 0) && !prior.rolledBack() ? 0 : -1;
         caughtUp = false;
@@ -776,6 +776,19 @@ final class SimServer extends SimProcess {
         crash("its data is discarded");
         clearData();
         boot(20_000_000);
+    }
+
+    /**
+     * What the agent knows of a Redis server's position before its restart. If no probe has seen either of its two
+     * histories, that is the last recorded position, and the growth of the append-only file since.
+     */
+    private PriorPosition recordedPrior() {
+        Position recorded = group.kind.parse(recordedOffset);
+        Position last = group.kind.parse(offset());
+        boolean unseen = !recorded.isEmpty() && last.countAheadOf(recorded) == last.transactions();
+        return unseen
+                ? new PriorPosition(recordedOffset, Math.max(0, last.transactions() - recorded.transactions()), false)
+                : new PriorPosition(ReplicationOffset.withAncestors(offset(), recordedOffset), 0, false);
     }
 
     private void loadSnapshot(List<Long> transactions, int sourceHistory) {

@@ -202,7 +202,8 @@ final class PositionComparison {
         return group.predatesSelection(position)
                 || (snapshot.positions().hasSeenWritable(group)
                         && position.transactions()
-                                <= member.positionWithAncestors().transactions());
+                                <= member.positionWithAncestors().transactions()
+                                        + member.report().data().prior().slack());
     }
 
     static long lostMillis(ReceivedReport lastReport) {
