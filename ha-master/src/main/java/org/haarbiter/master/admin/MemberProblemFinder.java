@@ -24,6 +24,7 @@ import org.haarbiter.master.core.observed.ApplyBacklog;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.acks.RevealedLossRule;
 import org.haarbiter.master.core.rules.adoption.AdoptionCheck;
 import org.haarbiter.master.core.rules.adoption.LogRecovery;
 import org.haarbiter.master.core.rules.failover.FailoverEstimate;
@@ -302,13 +303,22 @@ final class MemberProblemFinder {
                         "The server is hung" + detail,
                         role.equals("primary") ? "" : "Check its disk and its error log, and restart it.");
             case DEAD ->
-                Problem.warning(
-                        ProblemCode.SERVER_DOWN,
-                        "The server has exited" + detail,
-                        !report.protocol().usesLeases()
-                                ? "Check its error log and restart it."
-                                : "Check its error log and restart it. It starts read-only and rejoins automatically.");
+                Problem.warning(ProblemCode.SERVER_DOWN, "The server has exited" + detail, restartAdvice(report));
         };
+    }
+
+    private static String restartAdvice(MemberReport exited) {
+        if (!exited.protocol().usesLeases()) {
+            return "Check its error log and restart it.";
+        }
+        // With init_rpl_role=SLAVE, MariaDB's crash recovery gives up at a waiting commit that it cannot undo.
+        boolean mayRefuseToStart = exited.protocol().positionHasWaitingCommits()
+                && exited.source() == null
+                && exited.server().cause() != StateCause.SHUTDOWN;
+        return "Check its error log and restart it. It starts read-only and rejoins automatically."
+                + (mayRefuseToStart
+                        ? " If the log says 'Cannot truncate the binary log', as after a crash during XA or DDL, start it once with init_rpl_role=MASTER."
+                        : "");
     }
 
     private static Problem shutdownProblem(ReceivedReport lastReport) {
@@ -694,13 +704,14 @@ final class MemberProblemFinder {
         String message =
                 "The member has errant " + report.protocol().unit() + " that " + primary + " lacks: " + extra + ".";
         ReceivedReport primaryReport = reports.get(primary);
-        if (primaryReport != null && lastReport.hasCancelledCommitsMissingFrom(primaryReport)) {
+        String unreplicated =
+                primaryReport == null ? null : RevealedLossRule.lostWrites(adoptedGroup, lastReport, primaryReport);
+        if (unreplicated != null) {
             return rebuildRemedy("To save them for review and rebuild the member", report.member())
                     .problem(
                             ProblemCode.ERRANT_TRANSACTIONS,
                             Severity.CRITICAL,
-                            message
-                                    + " Some may be lost writes: a cancelled commit or a shutdown has completed them without an ack.");
+                            message + " Some may be lost writes: it has " + unreplicated + ".");
         }
         if (report.protocol().gtidBased()
                 && adoptedGroup.members().containsKey(report.member())

@@ -12,10 +12,12 @@ import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.EventView;
 import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MemberEntries.LossRevealed;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.audit.AuditEvent;
 import org.haarbiter.master.core.state.audit.SwitchStep;
@@ -87,8 +89,9 @@ final class SwitchHistory {
         }
         otherEvents.removeIf(event -> event.timestampMillis() < query.sinceMillis() || !matches(event, query));
         List<SwitchView> switches = new ArrayList<>();
+        Map<Key, String> revealedLosses = revealedLosses(history);
         steps.forEach((key, events) -> {
-            SwitchView view = switchView(state, masterInfo, key, events);
+            SwitchView view = switchView(state, masterInfo, key, events, revealedLosses.get(key));
             if (matches(view, query)) {
                 switches.add(view);
             }
@@ -153,8 +156,45 @@ final class SwitchHistory {
             }
         }
         List<SwitchView> switches = new ArrayList<>();
-        steps.forEach((key, events) -> switches.add(switchView(state, masterInfo, key, events)));
+        Map<Key, String> revealedLosses = revealedLosses(history);
+        steps.forEach(
+                (key, events) -> switches.add(switchView(state, masterInfo, key, events, revealedLosses.get(key))));
         return switches;
+    }
+
+    /**
+     * The evidence against each switch whose old primary has returned with lost writes. It also applies to the switches
+     * that superseded that one.
+     */
+    private static Map<Key, String> revealedLosses(List<AuditEvent> history) {
+        Map<Key, String> found = new LinkedHashMap<>();
+        for (AuditEvent revealed : history) {
+            if (revealed.kind().equals(LossRevealed.KIND)) {
+                epochsOfLastReplacement(history, revealed)
+                        .forEach(epoch -> found.put(new Key(revealed.group(), epoch), revealed.message()));
+            }
+        }
+        return found;
+    }
+
+    private static List<Long> epochsOfLastReplacement(List<AuditEvent> history, AuditEvent revealed) {
+        List<Long> epochs = new ArrayList<>();
+        boolean replacing = false;
+        for (AuditEvent event : history) {
+            if (!event.group().equals(revealed.group()) || event.index() >= revealed.index()) {
+                continue;
+            }
+            SwitchStep step = SwitchStep.of(event);
+            if (step == SwitchStep.SWITCH_STARTED && detail(event, "from").equals(detail(revealed, "member"))) {
+                epochs.clear();
+                replacing = true;
+            } else if (step == SwitchStep.CANDIDATE_SELECTED && replacing) {
+                epochs.add(event.epoch());
+            } else if (step == SwitchStep.SWITCH_COMPLETED) {
+                replacing = false;
+            }
+        }
+        return epochs;
     }
 
     private static boolean matches(SwitchView view, AdminBackend.LogQuery query) {
@@ -179,7 +219,12 @@ final class SwitchHistory {
         return part == null || actor.toLowerCase(Locale.ROOT).contains(part.toLowerCase(Locale.ROOT));
     }
 
-    private static SwitchView switchView(ClusterState state, MasterInfo masterInfo, Key key, List<AuditEvent> events) {
+    private static SwitchView switchView(
+            ClusterState state,
+            MasterInfo masterInfo,
+            Key key,
+            List<AuditEvent> events,
+            @Nullable String revealedLoss) {
         AuditEvent first = events.get(0);
         AuditEvent started = find(events, SwitchStep.SWITCH_STARTED);
         AuditEvent adopted = find(events, SwitchStep.GROUP_ADOPTED);
@@ -213,6 +258,12 @@ final class SwitchHistory {
             outage = completed.switchFacts().outage();
         }
         Proof proof = chosen == null ? null : chosen.switchFacts().proof();
+        if (proof != null && revealedLoss != null && !proof.loss().mayLoseWrites()) {
+            proof = new Proof(
+                    proof.basis(),
+                    DataLoss.UNKNOWN,
+                    "corrected later: " + revealedLoss + ". The proof was: " + proof.explanation());
+        }
         AuditEvent firstStep = started != null ? started : adopted;
         return new SwitchView(
                 key.group(),

@@ -96,7 +96,7 @@ final class MasterScenario {
             "config, leader, step-down, partition, heal, peer-report, steady, heartbeat, send, deliver, converge, wait, stall,"
                     + " commit, fail, replay, dns-verified, sources, promote, switchover, failover, rebuild, accept, remove, demote, pause,"
                     + " resume, policy, clear-cooldown, adopt, plan, release, delete, schedule, confirm, unschedule, fence,"
-                    + " unfence, rebuilds, drills, drill, traffic-class, hook, site, downtime, downtime-end, why, show, outage, report, restart,"
+                    + " unfence, rebuilds, drills, drill, traffic-class, hook, site, downtime, downtime-end, why, show, outage, losses, report, restart,"
                     + " restart-without-log, apply, backup, restore, new-secret, dns-repair, truncation, problems, dns, resolved";
 
     private static final MasterInfo MASTER_INFO = masterInfo(List.of());
@@ -321,6 +321,12 @@ final class MasterScenario {
             case "why" -> printExplanation(line);
             case "show" -> printGroup(line);
             case "outage" -> printOutages(line);
+            case "losses" ->
+                loggedSwitches(line)
+                        .forEach(view -> print("epoch " + view.epoch() + ", " + view.kind() + ": loss "
+                                + (view.safety().loss() == null
+                                        ? "not known yet"
+                                        : view.safety().loss().describe())));
             case "report" -> printReport(line);
             case "restart" -> restart(line).onApplied(state, nanos());
             case "restart-without-log" -> restart(line);
@@ -1034,8 +1040,8 @@ final class MasterScenario {
         print(problem.severity() + " " + problem + (problem.command().isEmpty() ? "" : " -> " + problem.command()));
     }
 
-    /** Prints the outage of each switch as the API reports it, oldest first. */
-    private void printOutages(ScenarioLine line) {
+    /** The switches as the API reports them, oldest first. */
+    private List<SwitchView> loggedSwitches(ScenarioLine line) {
         line.requireAtMost(0);
         AdminBackend.LogQuery query = new AdminBackend.LogQuery(GROUP, 0, 100, 0, 0, Long.MAX_VALUE, null, null, null);
         List<SwitchView> switches;
@@ -1046,7 +1052,11 @@ final class MasterScenario {
             throw line.error("the log can't be read: " + e.getMessage());
         }
         Collections.reverse(switches);
-        for (SwitchView switchView : switches) {
+        return switches;
+    }
+
+    private void printOutages(ScenarioLine line) {
+        for (SwitchView switchView : loggedSwitches(line)) {
             OutageView outage = switchView.outage();
             print("epoch " + switchView.epoch() + ", " + switchView.kind()
                     + (switchView.origin().drill() ? " (drill)" : "") + ", "

@@ -1151,5 +1151,16 @@ final class MutantCatalog {
                     "a primary that its own agent has restarted waits for a lost site",
                     master("rules/selection/LosslessProof"),
                     " && !confirmed;",
-                    ";"));
+                    ";"),
+            scenarioMutant(
+                    "a revealed loss is logged again and again",
+                    master("state/MemberEntries"),
+                    "current.withWriterHistory(history.withRevealedLoss(member))",
+                    "current"),
+            new Mutant(
+                    "a Redis primary that its agent could not probe counts as restored",
+                    master("rules/selection/PositionComparison"),
+                    List.of("+ member.report().data().prior().slack()", ""),
+                    723_456_079,
+                    1));
 }

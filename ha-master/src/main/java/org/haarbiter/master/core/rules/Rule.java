@@ -3,6 +3,7 @@ package org.haarbiter.master.core.rules;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.rules.acks.RevealedLossRule;
 import org.haarbiter.master.core.rules.acks.SemiSyncRules;
 import org.haarbiter.master.core.rules.acks.UnmanagedAcksRule;
 import org.haarbiter.master.core.rules.acks.UnreplicatedCommitsRule;
@@ -74,6 +75,10 @@ public enum Rule {
     SERVER_KILLED(
             "When an agent, its stop hook or its watchdog has killed a server, the audit log records the reason.",
             ServerKillRule::check),
+    LOSS_REVEALED(
+            "When a replaced primary returns with writes that no ack covered, the audit log corrects the switch's claim that nothing was lost. That member is not rebuilt automatically.",
+            Scope.NOT_SHARDS,
+            RevealedLossRule::check),
     SHARD_ELECTED(
             "When Redis Cluster has promoted a member of a shard, or the shard's primary is back, the log records it. A shard is never fenced, and its primary is not replaced for being hung or unreachable.",
             ShardRules::checkElected),

@@ -258,6 +258,23 @@ public final class MemberEntries {
         }
     }
 
+    /** A former primary has shown that the switch which replaced it may have lost acknowledged writes. */
+    @LogEntry.Kind(LossRevealed.KIND)
+    public record LossRevealed(String group, long epoch, String member, String evidence, long timestampMillis)
+            implements AtEpoch {
+        /** The kind of its audit event, whose detail {@code member} names the former primary. */
+        public static final String KIND = "loss-revealed";
+
+        @Override
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            WriterHistory history = current.history().writerHistory();
+            return !history.divergenceOf(member).lossRevealed()
+                    ? GroupChange.of(
+                            current.withWriterHistory(history.withRevealedLoss(member)), evidence, "member", member)
+                    : null;
+        }
+    }
+
     /**
      * An admin has accepted a new name. The masters no longer ignore its agent, so it can join. Applies in any phase.
      */

@@ -16,6 +16,7 @@ import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.RebuildLimits;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.acks.RevealedLossRule;
 import org.haarbiter.master.core.rules.adoption.LogRecovery;
 import org.haarbiter.master.core.rules.goals.AdditionRules;
 import org.haarbiter.master.core.rules.goals.GoalPlanner;
@@ -183,11 +184,9 @@ public final class RebuildRules {
         if (AdditionRules.needsCopy(member, lastReport, primary)) {
             return null;
         }
-        if (lastReport.hasCancelledCommitsMissingFrom(primary)) {
-            return "it may have the only copy of commits that a cancellation or a shutdown has completed without an ack";
-        }
-        if (validity == DataValidity.VALID && primary.missesPurgedFrom(lastReport)) {
-            return "it may have the only copy of transactions that are in no binary log, as after the import of a dump";
+        String unreplicated = RevealedLossRule.unreplicatedWrites(lastReport, primary);
+        if (unreplicated != null) {
+            return "it may have the only copy of " + unreplicated;
         }
         boolean unverifiedTruncation = validity == DataValidity.TRUNCATION_UNVERIFIED;
         if (validity != DataValidity.VALID && !unverifiedTruncation) {

@@ -56,7 +56,7 @@ public record WriterHistory(
     public static WriterHistory ofAdoption(
             String primary, String writer, List<String> outOfSync, long timestampMillis) {
         TreeMap<String, Divergence> leftBehind = new TreeMap<>();
-        outOfSync.forEach(member -> leftBehind.put(member, new Divergence(true, false, null)));
+        outOfSync.forEach(member -> leftBehind.put(member, new Divergence(true, false, false, null)));
         return new WriterHistory(List.of(writer), primary, timestampMillis, false, leftBehind);
     }
 
@@ -87,7 +87,9 @@ public record WriterHistory(
         updated.replaceAll((member, before) -> Divergence.NONE.withFork(before.fork()));
         for (String member : diverged) {
             Divergence before = divergenceOf(member);
-            updated.put(member, new Divergence(true, proved.test(member) && before.proved(), before.fork()));
+            updated.put(
+                    member,
+                    new Divergence(true, proved.test(member) && before.proved(), before.lossRevealed(), before.fork()));
         }
         return new WriterHistory(all, lastWritable, writableSinceMillis, leaseEverGranted, updated);
     }
@@ -121,6 +123,14 @@ public record WriterHistory(
                     member,
                     divergenceOf(member).withFork(fork == null ? null : fork.withCandidate(writer, target, kind)));
         }
+        return new WriterHistory(writers, lastWritable, writableSinceMillis, leaseEverGranted, updated);
+    }
+
+    /** The history once the member's errant transactions may be acknowledged writes. */
+    public WriterHistory withRevealedLoss(String member) {
+        TreeMap<String, Divergence> updated = new TreeMap<>(leftBehind);
+        updated.put(
+                member, new Divergence(true, false, true, divergenceOf(member).fork()));
         return new WriterHistory(writers, lastWritable, writableSinceMillis, leaseEverGranted, updated);
     }
 
