@@ -13,6 +13,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
@@ -509,9 +510,12 @@ final class EpisodeRunner {
         Polling.becomesTrue(REDUNDANCY_TIMEOUT, POLL_INTERVAL, () -> {
             GroupView group = chaos.isUpExcept(lostHosts) ? cluster.api().group(TestCluster.GROUP) : null;
             redundant.set(group != null && condition.test(group));
-            if (group != null && keepsCommitsOfShutdown(group)) {
+            Set<String> excused = group == null ? Set.of() : withCommitsOfShutdown(group);
+            if (group != null && !excused.isEmpty()) {
                 awaitsOperator = true;
-                return true;
+                excused.addAll(lostHosts);
+                redundant.set(isHealthyExcept(group, excused));
+                return redundant.get();
             }
             if (group == null || automaticRebuilds || group.members().stream().noneMatch(ArbiterApi::needsRebuild)) {
                 progressNanos.set(System.nanoTime());
@@ -520,19 +524,22 @@ final class EpisodeRunner {
         });
         if (awaitsOperator) {
             notes.add("a shutdown has completed commits without an ack, so only an operator may rebuild that member");
-        } else if (!redundant.get()) {
+        }
+        if (!redundant.get()) {
             violations.add(new Violation(Kind.DEGRADED, "redundancy did not return. " + diagnosis()));
         }
         return redundant.get();
     }
 
-    /** True if a member that was shut down reports possibly lost writes. The checks of the data still apply. */
-    private boolean keepsCommitsOfShutdown(GroupView group) {
+    /** The members that report possibly lost writes after a shutdown, if another fault may have blocked their acks. */
+    private Set<String> withCommitsOfShutdown(GroupView group) {
         return group.members().stream()
-                .filter(member -> !Collections.disjoint(faultsOf(member.name()), KillChecks.STOPS))
-                .flatMap(member -> member.problems().stream())
-                .anyMatch(problem ->
-                        problem.code() == ProblemCode.ERRANT_TRANSACTIONS && problem.severity() == Severity.CRITICAL);
+                .filter(member -> faults.size() > 1 && !Collections.disjoint(faultsOf(member.name()), KillChecks.STOPS))
+                .filter(member -> member.problems().stream()
+                        .anyMatch(problem -> problem.code() == ProblemCode.ERRANT_TRANSACTIONS
+                                && problem.severity() == Severity.CRITICAL))
+                .map(MemberView::name)
+                .collect(Collectors.toCollection(TreeSet::new));
     }
 
     private Set<ScheduledFault.Kind> faultsOf(@Nullable String host) {
