@@ -33,7 +33,8 @@ public final class RevealedLossRule {
             return new Skip("no steady primary can be compared with its predecessors");
         }
         for (Member member : group.members().values()) {
-            ReceivedReport lastReport = snapshot.runningReport(member.name());
+            // The agent reports the commits of a shutdown also while its server stays down.
+            ReceivedReport lastReport = snapshot.reportOf(member.name());
             String writes = lastReport != null && mayRevealLoss(group, member) && !lastReport.mayBeClone(group)
                     ? lostWrites(group, lastReport, primary)
                     : null;
