@@ -128,8 +128,9 @@ final class DataCompleteness {
 
     /**
      * True if this server process has caught up with a primary, was promoted, was running before its member was
-     * adopted, or {@linkplain #onKilled has all data of the one that this agent killed}. Until then a restart is indistinguishable from a restore. Always true for a stream-fed member, because
-     * the stream replays what a restore removes.
+     * adopted, or {@linkplain #onKilled has all data of the one that this agent killed}. Until then a restart is
+     * indistinguishable from a restore. Always true for a stream-fed member, because the stream replays what a restore
+     * removes.
      */
     boolean startConfirmed() {
         return startConfirmed || capabilities.protocol().streamed();

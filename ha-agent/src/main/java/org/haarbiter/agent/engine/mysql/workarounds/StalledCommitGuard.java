@@ -69,8 +69,10 @@ final class StalledCommitGuard {
      */
     private static final long BYTES_PER_MILLI = 12_500;
 
-    private static final String WAITING_SESSION_SQL =
-            "SELECT ID, HOST, COMMAND, ROUND(TIME_MS) AS AGE, INFO REGEXP '^[[:space:]]*(/[*].*[*]/[[:space:]]*)?XA[[:space:]]+COMMIT' AND INFO NOT LIKE '%ONE PHASE%' AS XA FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%'";
+    private static final String WAITING_SESSION_SQL = "SELECT ID, HOST, COMMAND, ROUND(TIME_MS) AS AGE,"
+            + " INFO REGEXP '^[[:space:]]*(/[*].*[*]/[[:space:]]*)?XA[[:space:]]+COMMIT'"
+            + " AND INFO NOT LIKE '%ONE PHASE%' AS XA"
+            + " FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%'";
 
     private static final String IDLE_SESSIONS_SQL =
             "SELECT ID, USER FROM information_schema.PROCESSLIST WHERE COMMAND='Sleep' AND HOST LIKE '%:%'";
