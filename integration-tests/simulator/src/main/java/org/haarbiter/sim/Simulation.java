@@ -288,7 +288,7 @@ public final class Simulation {
         long faultsEndNanos = (8 + random.nextInt(8)) * SECOND;
         // An adoption that faults interrupt needs an operator.
         boolean adoptsFirst = random.percent(80) || world.config.unattended();
-        world.eventQueue.schedule(adoptsFirst ? 2_500_000_000L : 0, () -> faults.injectUntil(faultsEndNanos));
+        world.eventQueue.schedule(adoptsFirst ? 2_500_000_000L : 0, () -> startFaults(world, faults, faultsEndNanos));
         if (!world.config.unattended()) {
             faults.injectReplicaErrors(random.split("untidy"), faultsEndNanos);
         }
@@ -335,6 +335,15 @@ public final class Simulation {
             faults.injectMassFailure(faultsEndNanos);
         }
         runAndRecover(world, faults, faultsEndNanos, lastPhase);
+    }
+
+    /** Without an operator, the faults wait for an adoption that failing probes have delayed. */
+    private static void startFaults(World world, FaultInjector faults, long faultsEndNanos) {
+        if (world.config.unattended() && world.groups.stream().anyMatch(group -> world.committed(group) == null)) {
+            world.eventQueue.schedule(SECOND / 2, () -> startFaults(world, faults, faultsEndNanos));
+        } else {
+            faults.injectUntil(faultsEndNanos);
+        }
     }
 
     /**
