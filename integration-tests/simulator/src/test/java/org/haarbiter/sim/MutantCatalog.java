@@ -793,8 +793,8 @@ final class MutantCatalog {
             scenarioMutant(
                     "a mark from before a Redis primary's selection shows that its offset continues",
                     master("rules/selection/PositionComparison"),
-                    "&& snapshot.positions().hasSeenWritable(group)",
-                    ""),
+                    "snapshot.positions().hasSeenWritable(group)",
+                    "true"),
             scenarioMutant(
                     "a catch-up ignores the unmanaged acks that are reported meanwhile",
                     master("rules/selection/FailoverCatchUp"),
@@ -818,8 +818,8 @@ final class MutantCatalog {
             scenarioMutant(
                     "a Redis primary that restarts after two fences counts as restored",
                     master("rules/selection/PositionComparison"),
-                    "position.transactions() <= own.transactions()",
-                    "false"),
+                    "|| (snapshot.positions().hasSeenWritable(group)",
+                    "|| (false"),
             scenarioMutant(
                     "a stand-in leaves the sync set while commits need it",
                     master("rules/membership/SyncSetRule"),
@@ -1089,8 +1089,8 @@ final class MutantCatalog {
                     "if (false"),
             scenarioMutant(
                     "the only copy of an imported dump is rebuilt",
-                    master("rules/membership/RebuildRules"),
-                    "&& primary.missesPurgedFrom(lastReport)",
+                    master("rules/acks/RevealedLossRule"),
+                    "&& primary.missesPurgedFrom(member)",
                     "&& false"),
             scenarioMutant(
                     "a switchover repoints the last acknowledging replica",
@@ -1162,5 +1162,11 @@ final class MutantCatalog {
                     master("rules/selection/PositionComparison"),
                     List.of("+ member.report().data().prior().slack()", ""),
                     723_456_079,
+                    1),
+            new Mutant(
+                    "a restarted Redis replica keeps the primary that kept running from being selected again",
+                    master("rules/selection/LosslessProof"),
+                    List.of("group.protocol().resyncsAutomatically() && !primary.wasRestarted(group)", "false"),
+                    725_680_077,
                     1));
 }

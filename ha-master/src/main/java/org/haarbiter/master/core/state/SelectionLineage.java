@@ -3,8 +3,8 @@ package org.haarbiter.master.core.state;
 import java.util.List;
 
 /**
- * What a Redis primary's data descended from when it was selected. Its position at that time does not show this, because
- * a restart begins an unrelated history.
+ * What a Redis primary's data descended from when it was selected. Its position at that time does not show this,
+ * because a restart begins an unrelated history.
  *
  * @param priorPosition the position that a restarted candidate had before its restart; otherwise empty. Its agent
  *     reports the same one if it restarts again before it has been writable

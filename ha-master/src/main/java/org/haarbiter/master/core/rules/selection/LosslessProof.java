@@ -166,10 +166,21 @@ public final class LosslessProof {
                         && primary.isFenced(group.epoch())
                         && (trustsOwnHistory(snapshot, primary)
                                 || (group.isLosslessByAcks() && proofGap(snapshot, sealed) == null))
-                        && PositionComparison.coversAll(snapshot, primary.received(), sealed)
-                        && primary.received().covers(group.parsedMinPosition())
+                        && hasAllKnownWrites(snapshot, primary, sealed)
                 ? primary
                 : null;
+    }
+
+    private static boolean hasAllKnownWrites(
+            GroupSnapshot snapshot, ReceivedReport primary, List<ReceivedReport> sealed) {
+        Group group = snapshot.adopted();
+        if (group.protocol().resyncsAutomatically() && !primary.wasRestarted(group)) {
+            // The selected process has the minimum position, even if it has forgotten that history.
+            return sealed.stream()
+                    .noneMatch(replica -> PositionComparison.isAheadOfRunningPrimary(snapshot, replica, primary));
+        }
+        return PositionComparison.coversAll(snapshot, primary.received(), sealed)
+                && primary.received().covers(group.parsedMinPosition());
     }
 
     /**

@@ -86,6 +86,16 @@ final class PositionComparison {
     }
 
     /**
+     * True if the replica has writes that its primary lacks, although that has kept running. After repeated fences, or
+     * the replica's restart, their Redis histories are unrelated, which shows nothing.
+     */
+    static boolean isAheadOfRunningPrimary(GroupSnapshot snapshot, ReceivedReport replica, ReceivedReport primary) {
+        return !coversAll(snapshot, primary.received(), List.of(replica))
+                && (!snapshot.adopted().protocol().resyncsAutomatically()
+                        || shareHistory(replica.received(), primary.received()));
+    }
+
+    /**
      * The sealed members that share the current history. A Redis server that was restarted, or missed two history
      * changes, does not know that it belongs to the current history, and cannot be compared with the servers that do.
      */

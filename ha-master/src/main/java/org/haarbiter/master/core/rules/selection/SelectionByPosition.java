@@ -68,7 +68,8 @@ final class SelectionByPosition {
             return null;
         }
         if (primary.isFenced(group.epoch())) {
-            return snapshot.runningReplicas().stream().anyMatch(replica -> isAhead(snapshot, replica, primary))
+            return snapshot.runningReplicas().stream()
+                            .anyMatch(replica -> PositionComparison.isAheadOfRunningPrimary(snapshot, replica, primary))
                     ? null
                     : selection.select(
                             primary,
@@ -100,16 +101,6 @@ final class SelectionByPosition {
                 && selection.sealed().stream()
                         .noneMatch(replica -> PositionComparison.coversAll(
                                 selection.snapshot(), replica.received(), List.of(primary)));
-    }
-
-    /**
-     * Redis remembers only two histories, so after repeated fences a replica's position may be unrelated to its
-     * primary's.
-     */
-    private static boolean isAhead(GroupSnapshot snapshot, ReceivedReport replica, ReceivedReport primary) {
-        return !PositionComparison.coversAll(snapshot, primary.received(), List.of(replica))
-                && (!snapshot.adopted().protocol().resyncsAutomatically()
-                        || PositionComparison.shareHistory(replica.received(), primary.received()));
     }
 
     /** Every later step relies on this one. Model rule: {@code WAIT_FOR_LEASE}. */
