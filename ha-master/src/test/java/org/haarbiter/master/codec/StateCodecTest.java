@@ -230,7 +230,7 @@ class StateCodecTest {
                 new MemberEntries.MemberFenced("g", 1, "b", "me", "its disk", 6),
                 new MemberEntries.SecretChanged("g", "0123456789abcdef", 6),
                 new MemberEntries.MemberAccepted("g", "x", new HostPort("x", 3306), "me", "a new replica", 6),
-                new MemberEntries.LossRevealed("g", 3, "b", "evidence", 6),
+                new MemberEntries.LossRevealed("g", 1, "b", "evidence", 6),
                 new MemberEntries.ServerKilled("g", "b", 5, KillReason.DRILL, "a drill", 6),
                 new MemberEntries.MemberUnfenced("g", "b", "me", "a new disk", 6),
                 new SwitchEntries.SwitchoverScheduled("g", new OperatorOverrides.Scheduled("b", 9, "me", "tonight"), 6),

@@ -1168,5 +1168,10 @@ final class MutantCatalog {
                     master("rules/selection/LosslessProof"),
                     List.of("group.protocol().resyncsAutomatically() && !primary.wasRestarted(group)", "false"),
                     725_680_077,
-                    1));
+                    1),
+            scenarioMutant(
+                    "a reverted Redis primary on a forgotten history overwrites its replica",
+                    master("observed/HighWaterMarks"),
+                    "(offsetFell || ",
+                    "("));
 }

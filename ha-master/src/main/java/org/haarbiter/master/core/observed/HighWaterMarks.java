@@ -228,8 +228,13 @@ public final class HighWaterMarks {
         if (received.received().transactions() <= 1 || received.received().covers(mark.received())) {
             return true;
         }
-        // A running server may begin an unrelated history, for example when it frees its backlog.
-        return received.data().isComplete() && !(sameProcess && mark.received().covers(received.received()));
+        // A running server may begin an unrelated history, for example when it frees its backlog. But the offset of a
+        // primary falls only if its virtual machine is reverted.
+        boolean offsetFell = mark.writableEpoch() > 0
+                && report.member().equals(group.primary())
+                && received.received().transactions() < mark.received().transactions();
+        return received.data().isComplete()
+                && !(sameProcess && (offsetFell || mark.received().covers(received.received())));
     }
 
     /**

@@ -175,9 +175,12 @@ public final class LosslessProof {
             GroupSnapshot snapshot, ReceivedReport primary, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
         if (group.protocol().resyncsAutomatically() && !primary.wasRestarted(group)) {
-            // The selected process has the minimum position, even if it has forgotten that history.
-            return sealed.stream()
-                    .noneMatch(replica -> PositionComparison.isAheadOfRunningPrimary(snapshot, replica, primary));
+            // The selected process may have forgotten the history of the minimum position, but its offset continues.
+            return primary.received().transactions()
+                            >= group.parsedMinPosition().transactions()
+                    && sealed.stream()
+                            .noneMatch(
+                                    replica -> PositionComparison.isAheadOfRunningPrimary(snapshot, replica, primary));
         }
         return PositionComparison.coversAll(snapshot, primary.received(), sealed)
                 && primary.received().covers(group.parsedMinPosition());
