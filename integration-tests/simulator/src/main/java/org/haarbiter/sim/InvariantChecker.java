@@ -111,6 +111,9 @@ final class InvariantChecker {
          */
         final TreeSet<Long> unreported = new TreeSet<>();
 
+        /** The writes that a member outside the sync set has acknowledged while its agent could report them. */
+        final List<Write> ackedByUncounted = new ArrayList<>();
+
         /**
          * The erased transactions that the failed primary had not reported, by restored replica. They are added to
          * {@link #unreported} once the replica replicates again, because it can then reach the primary's last reported
@@ -442,6 +445,8 @@ final class InvariantChecker {
         if (holders.stream().noneMatch(holder -> servers.agent(holder.name).isUp())) {
             // No report can show that the member has it.
             exemptUntilDetected(write, Exemption.OUTSIDE_CLIENT);
+        } else {
+            history.ackedByUncounted.add(write);
         }
     }
 
@@ -747,6 +752,10 @@ final class InvariantChecker {
     void onRestored(SimServer server, List<Long> erased, List<Long> unreported, boolean primaryFails) {
         GroupHistory history = history(server.group.name);
         history.erased.addAll(erased);
+        // No later report can show that the member had acknowledged them.
+        history.ackedByUncounted.stream()
+                .filter(write -> erased.contains(write.transaction))
+                .forEach(write -> exemptUntilDetected(write, Exemption.OUTSIDE_CLIENT));
         if (!primaryFails) {
             history.unreported.addAll(unreported);
         } else if (!server.writable) {
