@@ -528,6 +528,8 @@ final class Reconciler {
                 && lastFollow instanceof Step.Follow before
                 && before.request().source().equals(source)
                 && before.request().sendsAcks() == replica.sendsAcks()
+                // After a failed step, only another one lets the agent report that the acks are off.
+                && (replica.sendsAcks() || followsWithoutAcks)
                 && sameSource
                 && (server.receiving() || kept.hasReceiver())
                 && kept == server.stoppedThreads()
