@@ -194,6 +194,10 @@ public final class HighWaterMarks {
         if (!report.protocol().positionHasWaitingCommits() || !report.instance().equals(previous.instance())) {
             return applied;
         }
+        if (report.waitingMillis() > 0) {
+            // A second group is logged behind the one that waits.
+            return previous.completed();
+        }
         if (!previous.applied().covers(applied)) {
             return previous.applied();
         }
