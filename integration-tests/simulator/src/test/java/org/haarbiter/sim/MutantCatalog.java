@@ -1173,5 +1173,23 @@ final class MutantCatalog {
                     "a reverted Redis primary on a forgotten history overwrites its replica",
                     master("observed/HighWaterMarks"),
                     "(offsetFell || ",
-                    "("));
+                    "("),
+            new Mutant(
+                    "a sealed clone keeps its original in sync",
+                    master("rules/selection/SelectionEntry"),
+                    List.of(".filter(r -> !r.mayBeClone(group))", ""),
+                    627_890_243,
+                    1),
+            new Mutant(
+                    "a replica whose step has failed never reports that its acks are off",
+                    agent("Reconciler"),
+                    List.of("&& (replica.sendsAcks() || followsWithoutAcks)", ""),
+                    727_890_912,
+                    1),
+            new Mutant(
+                    "a MariaDB commit counts as completed although it waits",
+                    master("observed/HighWaterMarks"),
+                    List.of("report.waitingMillis() > 0", "false"),
+                    1_727_890_100,
+                    1));
 }

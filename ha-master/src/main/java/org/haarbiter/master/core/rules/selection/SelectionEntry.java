@@ -42,7 +42,9 @@ public final class SelectionEntry {
         if (primaryKeepsAll || group.phase() instanceof Phase.Draining) {
             group.replicas().forEach(m -> compatible.add(m.name()));
         } else {
+            // A clone's position says nothing about the original, which may still be receiving.
             sealed.stream()
+                    .filter(r -> !r.mayBeClone(group))
                     .filter(r -> targetPosition.covers(group.committedPart(r.received())))
                     .forEach(r -> compatible.add(r.report().member()));
         }
