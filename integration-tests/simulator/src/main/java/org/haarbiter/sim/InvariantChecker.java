@@ -754,7 +754,10 @@ final class InvariantChecker {
         history.erased.addAll(erased);
         // No later report can show that the member had acknowledged them.
         history.ackedByUncounted.stream()
-                .filter(write -> erased.contains(write.transaction))
+                .filter(write -> erased.contains(write.transaction) && write.server != server)
+                .filter(write -> server.group.servers.stream()
+                        .noneMatch(other ->
+                                other != server && other != write.server && other.hasReceived(write.transaction)))
                 .forEach(write -> exemptUntilDetected(write, Exemption.OUTSIDE_CLIENT));
         if (!primaryFails) {
             history.unreported.addAll(unreported);
