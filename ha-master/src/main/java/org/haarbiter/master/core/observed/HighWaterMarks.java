@@ -170,8 +170,9 @@ public final class HighWaterMarks {
     private Mark markOf(Group group, ReceivedReport received, @Nullable Mark previous, boolean keepsAcks) {
         MemberReport report = received.report();
         // Even for a complete replica: after another restart, its agent reports the same prior position again. A
-        // promoted process has begun a history of its own.
-        boolean promoted = report.member().equals(group.primary()) && !received.wasRestarted(group);
+        // promoted process has begun a history of its own, even if this master has yet to apply its selection.
+        boolean promoted = report.writableEpoch() > 0
+                || (report.member().equals(group.primary()) && !received.wasRestarted(group));
         String prior = promoted && received.data().isComplete()
                 ? ""
                 : report.data().prior().withoutAncestors();
