@@ -241,6 +241,9 @@ final class SimServer extends SimProcess {
     /** For Redis: the position at the last probe, with the histories that earlier probes have seen. */
     private String recordedOffset = "";
 
+    /** For Redis: true if a full resync has replaced the append-only file that the record describes. */
+    private boolean resyncedSinceRecord;
+
     /** For Redis: true if the next start loads a restored append-only file. */
     private boolean restoredFile;
 
@@ -785,7 +788,8 @@ final class SimServer extends SimProcess {
     private PriorPosition recordedPrior() {
         Position recorded = group.kind.parse(recordedOffset);
         Position last = group.kind.parse(offset());
-        boolean unseen = !recorded.isEmpty() && last.countAheadOf(recorded) == last.transactions();
+        boolean unseen =
+                !resyncedSinceRecord && !recorded.isEmpty() && last.countAheadOf(recorded) == last.transactions();
         return unseen
                 ? new PriorPosition(recordedOffset, Math.max(0, last.transactions() - recorded.transactions()), false)
                 : new PriorPosition(ReplicationOffset.withAncestors(offset(), recordedOffset), 0, false);
@@ -793,6 +797,7 @@ final class SimServer extends SimProcess {
 
     private void loadSnapshot(List<Long> transactions, int sourceHistory) {
         replaceLog(List.copyOf(transactions));
+        resyncedSinceRecord = true;
         history = sourceHistory;
         previousHistory = 0;
         previousHistoryEnd = 0;
@@ -1757,6 +1762,7 @@ final class SimServer extends SimProcess {
         }
         if (isRedis()) {
             recordedOffset = ReplicationOffset.withAncestors(offset(), recordedOffset);
+            resyncedSinceRecord = false;
         }
         Observation observation = new Observation(
                 status,
