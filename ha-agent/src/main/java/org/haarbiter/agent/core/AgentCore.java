@@ -29,6 +29,7 @@ import org.haarbiter.common.model.report.ServerKill;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.report.ServerStatus;
 import org.haarbiter.common.model.report.StateCause;
+import org.haarbiter.common.model.report.WatchdogStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -492,6 +493,22 @@ public final class AgentCore {
         return goal == null || goal.role() != TargetRole.PRIMARY || sentNanos == Long.MIN_VALUE
                 ? 0
                 : Math.max(0, sentNanos + AgentTimeouts.nanos(3L * heartbeatIntervalMillis) - nowNanos);
+    }
+
+    /**
+     * See {@link org.haarbiter.agent.engine.Engine#setAckExpiry}; in ms. It replaces {@link AckLease} for an agent that
+     * has failed, so it must end before the leader drops the replica, which takes four leases. Model assumption: {@code
+     * LOST_STAYS_AWAY}.
+     *
+     * @return 0 if the server is not managed, or if a stop hook runs whenever this agent exits or hangs
+     */
+    public long ackExpiryMillis(WatchdogStatus watchdog) {
+        return isManaged() && watchdog.withinMillis() == 0 ? timeouts.leaseMillis() : 0;
+    }
+
+    /** True if the current goal allows the agent to modify its server. */
+    public boolean isManaged() {
+        return goal != null && goal.role() != TargetRole.OBSERVE;
     }
 
     /** The current goal; null before the first. */

@@ -36,7 +36,7 @@ final class Reconciler {
     private final AckTracker acks;
     private final AckLease ackLease;
     private final ClientEviction eviction;
-    private final RevertedSettings drifts = new RevertedSettings();
+    private final RevertedSettings drifts;
     private final ExternalStopTracker externalStops = new ExternalStopTracker();
 
     private EnforcementState state;
@@ -134,6 +134,7 @@ final class Reconciler {
         this.eviction = eviction;
         this.acks = new AckTracker(heartbeats);
         this.ackLease = new AckLease(timeouts.leaseMillis());
+        this.drifts = new RevertedSettings(timeouts.leaseMillis());
         this.state = EnforcementState.initial(leftWritable);
     }
 
@@ -300,6 +301,9 @@ final class Reconciler {
             fencedPositionStale = true;
         }
         fencedPositionStale &= !current.fullResponse();
+        if (current.fullResponse()) {
+            drifts.onFullResponse(requestedNanos);
+        }
         if (goal != null
                 && before != null
                 && isIdle()

@@ -17,6 +17,26 @@ final class RevertedSettings {
 
     private final TreeMap<String, Drift> drifts = new TreeMap<>();
 
+    /** A gap in the probes that may have let the acks {@linkplain AgentCore#ackExpiryMillis expire}. */
+    private final long expiryGapNanos;
+
+    private long respondedNanos = Long.MAX_VALUE;
+
+    /** Until then, acks that are off may have expired. The server may notice a pause of its host after the agent. */
+    private long expiryPossibleNanos = Long.MIN_VALUE;
+
+    RevertedSettings(int leaseMillis) {
+        this.expiryGapNanos = AgentTimeouts.nanos(leaseMillis) / 2;
+    }
+
+    /** Records that the server has fully responded to a probe that started at this time. */
+    void onFullResponse(long startNanos) {
+        if (startNanos - expiryGapNanos > respondedNanos) {
+            expiryPossibleNanos = startNanos + expiryGapNanos;
+        }
+        respondedNanos = startNanos;
+    }
+
     /**
      * Records an external change to a setting.
      *
@@ -34,7 +54,9 @@ final class RevertedSettings {
         if (!(goal.target() instanceof RoleGoal.Replica replica) || !Reconciler.replicatesFromSource(before, goal)) {
             return;
         }
-        if (before.sendsAcks() == replica.sendsAcks() && current.sendsAcks() != replica.sendsAcks()) {
+        if (before.sendsAcks() == replica.sendsAcks()
+                && current.sendsAcks() != replica.sendsAcks()
+                && (current.sendsAcks() || startNanos > expiryPossibleNanos)) {
             recordDrift(
                     "acks-sent",
                     "Acknowledgements were turned " + (current.sendsAcks() ? "on" : "off")

@@ -241,8 +241,9 @@ public final class AgentLoop implements AutoCloseable {
             core.onResponse(response, ticker.nanos());
             engine.markLeaderContact(
                     Duration.ofNanos(core.leaderContactNanos(timing.heartbeatIntervalMillis(), ticker.nanos())));
+            engine.setAckExpiry(Duration.ofMillis(core.ackExpiryMillis(watchdog.status())));
             latestGoal = core.goal();
-            if (isManaged()) {
+            if (core.isManaged()) {
                 engine.markAdopted();
             } else if (isReleased()) {
                 engine.markReleased();
@@ -253,12 +254,6 @@ public final class AgentLoop implements AutoCloseable {
     private boolean isReleased() {
         Goal goal = core.goal();
         return goal != null && goal.released();
-    }
-
-    /** True if the current goal allows the agent to modify its server. Call on the loop thread. */
-    boolean isManaged() {
-        Goal goal = core.goal();
-        return goal != null && goal.role() != TargetRole.OBSERVE;
     }
 
     /** Handles another agent's lease request. Call on the loop thread. */
@@ -396,7 +391,7 @@ public final class AgentLoop implements AutoCloseable {
         boolean primary =
                 goal != null && goal.role() == TargetRole.PRIMARY && core.hasLease(goal.epoch(), now) && !dead;
         return new VirtualIpPolicy.Input(
-                isManaged(),
+                core.isManaged(),
                 goal == null ? 0 : goal.epoch(),
                 primary ? now + core.leaseRemainingNanos(now) : Long.MIN_VALUE,
                 core.leaseEndNanos(),
@@ -763,11 +758,15 @@ public final class AgentLoop implements AutoCloseable {
                     Step.Fence fence = closed ? null : core.fenceBeforeStop(ticker.nanos());
                     AgentCore.WriteStatus writes =
                             fence == null ? core.writeStatus(ticker.nanos()) : AgentCore.WriteStatus.STOPPED;
+                    boolean managed = core.isManaged();
                     closed = true;
                     // Fail the load balancers' health checks before fencing.
                     health = null;
                     fenceExecutor.execute(() -> {
                         boolean safe = fence == null || tryFence(fence);
+                        if (managed) {
+                            StopHook.limitAcks(engine, Duration.ofMillis(timing.probeTimeoutMillis()));
+                        }
                         if (virtualIps != null) {
                             virtualIps.stop(fence != null);
                             virtualIps.awaitStop();

@@ -404,7 +404,7 @@ public final class AgentNode implements AutoCloseable {
         watchdog.reportStatus(() -> describeStatus(heartbeat.report()));
         EpochStamp stamp = heartbeat.report().agentStatus().stamp();
         // A stored epoch means that the member is adopted, which an observed member of an adopted group is not.
-        if (stamp.epoch() > 0 && stamp.replaces(storedStamp) && !persistingEpoch && loop.isManaged()) {
+        if (stamp.epoch() > 0 && stamp.replaces(storedStamp) && !persistingEpoch && core.isManaged()) {
             persistingEpoch = true;
             persistEpoch(stamp);
         }

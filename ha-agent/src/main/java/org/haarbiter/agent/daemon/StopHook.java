@@ -212,13 +212,16 @@ final class StopHook {
                 return true;
             }
             boolean readOnly = !observation.writable() && observation.state() == ServerState.RUNNING;
+            if (readOnly && !fenced) {
+                limitAcks(engine, probeTimeout);
+            }
             if (readOnly && observation.receiving()) {
                 // It is not being promoted: a promotion stops the receiver first.
-                LOG.info("leaving the server unchanged: it is read-only and replicates from {}", observation.source());
+                LOG.info("leaving the server unfenced: it is read-only and replicates from {}", observation.source());
                 return true;
             }
             if (readOnly && !fenced && isStoppedByOperator(replication, observation)) {
-                LOG.info("leaving the server unchanged: it is read-only, and an operator has stopped its replication");
+                LOG.info("leaving the server unfenced: it is read-only, and an operator has stopped its replication");
                 return true;
             }
             if (readOnly && fenced) {
@@ -251,6 +254,15 @@ final class StopHook {
                 return fenced;
             }
             LockSupport.parkNanos(RETRY_NANOS);
+        }
+    }
+
+    /** See {@link Engine#limitAcksToConnection}. A failure is only logged, because a fence would do more harm. */
+    static void limitAcks(Engine engine, Duration timeout) {
+        try {
+            engine.limitAcksToConnection(timeout);
+        } catch (EngineException e) {
+            LOG.warn("this replica may reconnect with acks until an agent runs again: {}", e.getMessage());
         }
     }
 

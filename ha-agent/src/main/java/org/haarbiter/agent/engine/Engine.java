@@ -80,6 +80,23 @@ public interface Engine extends AutoCloseable {
      */
     default void markLeaderContact(Duration validity) {}
 
+    /**
+     * Lets a replica send acks only on the connection that it has now, until the next {@link #follow}. Call it when no
+     * agent will supervise the server: the leader drops a replica that stays disconnected, and no proof would count
+     * the acks that it sent afterwards. Does nothing on any other server. Call after a probe, on any thread.
+     *
+     * <p>If the connection breaks, MariaDB reconnects without acks, and MySQL stops its receiver thread.
+     */
+    default void limitAcksToConnection(Duration timeout) throws EngineException {}
+
+    /**
+     * Makes the server itself do what {@link #limitAcksToConnection} does, once the agent has exited or has not probed
+     * it for this time. Thread-safe; does not block. It takes effect at the next probe.
+     *
+     * @param timeout zero for no expiry; otherwise rounded down to seconds, and at least one
+     */
+    default void setAckExpiry(Duration timeout) {}
+
     /** True if the agent must obtain a certificate for the server from the masters. Does not block. */
     default boolean needsServerCertificate() {
         return false;

@@ -3,6 +3,7 @@ package org.haarbiter.agent.engine.mysql;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.haarbiter.agent.core.kill.KillRequest;
@@ -35,6 +36,7 @@ import org.haarbiter.agent.engine.mysql.prepare.SqlPreparer;
 import org.haarbiter.agent.engine.mysql.rebuild.ErrantTransactionExporter;
 import org.haarbiter.agent.engine.mysql.rebuild.RebuildCoordinator;
 import org.haarbiter.agent.engine.mysql.relaylog.RelayLogFlusher;
+import org.haarbiter.agent.engine.mysql.replication.AckExpiry;
 import org.haarbiter.agent.engine.mysql.replication.ExternalChannel;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
@@ -90,6 +92,7 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
     private final SqlPreparer preparer;
     private final ServerStarter starter;
     private final ShutdownGuard shutdownGuard;
+    private final AckExpiry ackExpiry;
 
     /** The server process that was drained and not promoted since; empty for none. */
     private volatile String drainedInstance = "";
@@ -136,6 +139,7 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
         this.preparer = new SqlPreparer(local, originals, housekeeper::recheck, this::onShutdown);
         this.starter = new ServerStarter(local);
         this.shutdownGuard = new ShutdownGuard(local, this::waitingCommits);
+        this.ackExpiry = new AckExpiry(settings, this::acksVariable);
         WriteDrainer drainer = new WriteDrainer(commands, fences, observer, rebuilds);
         this.parts = new SqlComponents(
                 local,
@@ -164,7 +168,11 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
 
         @Override
         public Observation onResponse(ProbeResult probe, MysqlConnection session, Deadline deadline) {
-            return observer.observeRunning(probe, session, deadline);
+            Observation observation = observer.observeRunning(probe, session, deadline);
+            if (observation.fullResponse()) {
+                ackExpiry.update(Objects.requireNonNull(local.monitor().server()), areAcksEnabled(), deadline);
+            }
+            return observation;
         }
 
         @Override
@@ -189,8 +197,12 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
     /** Always the same instance. It is first needed by a probe, so the subclass can create it. */
     protected abstract ShutdownGuard.WaitingCommits waitingCommits();
 
-    /** The statement after which a replica's next connection sends no acks. */
-    protected abstract String disableAcksSql();
+    /** The name of the setting that decides whether a replica's next connection sends acks. */
+    protected abstract String acksVariable();
+
+    private String setAcksSql(boolean enabled) {
+        return "SET GLOBAL " + acksVariable() + "=" + (enabled ? 1 : 0);
+    }
 
     /** Implements {@link #drain}, except for the external channel. */
     protected abstract @Nullable Observation drainWrites(ServerProcess server, Deadline deadline)
@@ -270,6 +282,25 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
     @Override
     public final void markLeaderContact(Duration validity) {
         stallResolver.markLeaderContact(validity);
+    }
+
+    @Override
+    public final void setAckExpiry(Duration timeout) {
+        ackExpiry.setTimeout(timeout);
+    }
+
+    @Override
+    public final void limitAcksToConnection(Duration timeout) throws EngineException {
+        if (areAcksEnabled()
+                && !fences.attempt(
+                        "limiting the acks", false, local.process(), setAcksSql(false), Deadline.after(timeout))) {
+            throw new EngineException("the server has not completed " + setAcksSql(false));
+        }
+    }
+
+    private boolean areAcksEnabled() {
+        ReplicaStatus status = observer.lastReplication();
+        return status != null && status.semiSync().replicaEnabled();
     }
 
     @Override
@@ -492,9 +523,12 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
     @Override
     public final void follow(FollowRequest request, Duration timeout) throws EngineException {
         serverProbe.requireSupportedVersion("replicating from " + request.source());
-        observer.onAcksRequested(request.sendsAcks());
         recordOriginals();
         Deadline deadline = Deadline.after(timeout);
+        if (request.sendsAcks()) {
+            removeAckLimit(deadline);
+        }
+        observer.onAcksRequested(request.sendsAcks());
         if (!request.sendsAcks()) {
             endAcksIfBlocked(deadline);
         }
@@ -511,6 +545,17 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
         }
     }
 
+    /** Undoes {@link #limitAcksToConnection}. If the connection has lasted, the receiver then needs no restart. */
+    private void removeAckLimit(Deadline deadline) throws EngineException {
+        ReplicaStatus status = observer.lastReplication();
+        if (status != null
+                && status.isReceiverStarted()
+                && status.semiSync().replicaActive()
+                && !status.semiSync().replicaEnabled()) {
+            commands.run("turning acks on", setAcksSql(true), deadline);
+        }
+    }
+
     /**
      * A receiver that waits for disk space cannot be stopped, and the leader counts it while the primary has its
      * connection. The setting keeps it from acknowledging again when it resumes.
@@ -523,7 +568,7 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
         if (last != null
                 && last.state() == ServerState.BLOCKED
                 && source != null
-                && fences.attempt("turning acks off", false, server, disableAcksSql(), deadline.half())) {
+                && fences.attempt("turning acks off", false, server, setAcksSql(false), deadline.half())) {
             local.resetOutgoing(source.port(), server);
         }
     }
@@ -647,6 +692,7 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
         stallResolver.close();
         local.exitHandler().close();
         housekeeper.wakeUp();
+        ackExpiry.close();
         observer.close();
         relayLog.close();
         commands.close();

@@ -202,6 +202,8 @@ public final class SqlObserver implements AutoCloseable {
         List<Problem> problems = new ArrayList<>();
         String agentRejection = null;
         boolean statusFresh = false;
+        // A status from before the request may show a setting that only limits the acks to this connection.
+        boolean requestedBefore = acksRequested;
         lagEstimator.setWritable(probe.writable());
         ReplicaStatus status;
         try {
@@ -331,6 +333,7 @@ public final class SqlObserver implements AutoCloseable {
                         server.instance(),
                         probe,
                         status,
+                        requestedBefore && acksRequested,
                         hasSource ? lagEstimator.lagMillis(nowNanos) : -1,
                         hasSource ? lagEstimator.lastSeenMillis(nowNanos) : -1,
                         status == null || status.semiSync().syncReplicas() < 0 ? -1 : waitingMillis(probe, status),
@@ -403,6 +406,7 @@ public final class SqlObserver implements AutoCloseable {
             String instance,
             ProbeResult probe,
             @Nullable ReplicaStatus status,
+            boolean acksExpected,
             long lagMillis,
             long lastSeenMillis,
             long waitingMillis,
@@ -434,7 +438,7 @@ public final class SqlObserver implements AutoCloseable {
                         reader.get().cancelledUpTo(),
                         reader.get().unackedUpTo(),
                         status == null ? ReplicaConnections.UNKNOWN : replicaReader.last()),
-                status != null && (acksRequested ? status.semiSync().replicaEnabled() : status.maySendAcks()),
+                status != null && (acksExpected ? status.semiSync().replicaEnabled() : status.maySendAcks()),
                 problems,
                 new ObservedData(
                         DataValidity.VALID,
@@ -534,6 +538,7 @@ public final class SqlObserver implements AutoCloseable {
                         previous.instance(),
                         reader.get().onProbe(result.probe()),
                         updateReplication(result),
+                        acksRequested,
                         previous.lagMillis(),
                         previous.sourceLastSeenMillis(),
                         previous.waitingMillis(),

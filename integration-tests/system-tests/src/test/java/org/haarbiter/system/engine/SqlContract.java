@@ -22,6 +22,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -33,6 +34,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.haarbiter.agent.daemon.AgentLoop;
@@ -330,6 +332,87 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         Polling.await("the replica has a new connection", EngineNode.TIMEOUT)
                 .until(() -> Long.parseLong(source.queryAsRoot(newestDumpThread)) > before);
         replica.await("replication", obs -> obs.receiving() && obs.sendsAcks());
+    }
+
+    /** The leader drops a replica that stays disconnected, and no proof counts its later acks. */
+    @Test
+    void replicaWithoutAgentAcknowledgesOnlyOnItsConnection() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        FollowRequest follow = new FollowRequest(primary.server.address(), true);
+        replica.await("acks", obs -> obs.receiving() && obs.sendsAcks());
+        String connection = dumpThreads(primary);
+
+        // A restart of the agent costs the replica nothing.
+        replica.engine.limitAcksToConnection(EngineNode.TIMEOUT);
+        primary.write(1);
+        replica.await("the limit", obs -> !obs.sendsAcks());
+        replica.engine.follow(follow, EngineNode.TIMEOUT);
+        assertThat(replica.probe().sendsAcks()).isTrue();
+        assertThat(dumpThreads(primary)).isEqualTo(connection);
+
+        replica.engine.limitAcksToConnection(EngineNode.TIMEOUT);
+        primary.server.executeAsRoot("KILL " + connection);
+        CompletableFuture<Void> commit =
+                CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (2)"));
+        replica.await(
+                "its reconnect",
+                obs -> replica.server instanceof MysqlServer
+                        ? replicaStatus(replica.server, "Replica_IO_Running").equals("No")
+                        : rows(replica).contains(2L));
+        primary.await("a commit without an ack", obs -> obs.waitingMillis() > 200 && obs.syncReplicas() == 0);
+        assertThat(rows(primary)).doesNotContain(2L);
+
+        replica.engine.follow(follow, EngineNode.TIMEOUT);
+        primary.await("a sync replica", obs -> obs.syncReplicas() == 1);
+        awaitRow(replica, 2);
+        primary.engine.releaseCommits(replica.probe().received(), EngineNode.TIMEOUT);
+        primary.write(3);
+    }
+
+    @Test
+    void acksExpireWhenTheAgentHangsOrExits() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        FollowRequest follow = new FollowRequest(nodes.get(0).server.address(), true);
+        Callable<String> acks = () -> query(
+                replica,
+                "SELECT @@global."
+                        + semiSyncSetting().replace("source", "replica").replace("master", "slave"));
+        Supplier<String> waiter = () -> query(
+                replica, "SELECT COALESCE(MAX(ID), '') FROM information_schema.PROCESSLIST WHERE STATE='User lock'");
+
+        // A cancelled expiry changes nothing, as at a release.
+        replica.engine.setAckExpiry(Duration.ofHours(1));
+        replica.await("the expiry", obs -> !waiter.get().isEmpty());
+        replica.engine.setAckExpiry(Duration.ZERO);
+        replica.await("no expiry", obs -> waiter.get().isEmpty());
+        assertThat(acks.call()).isEqualTo("1");
+
+        // No probe renews it.
+        replica.engine.setAckExpiry(Duration.ofSeconds(1));
+        replica.await("the expiry", obs -> !waiter.get().isEmpty());
+        Polling.await("the acks expire", EngineNode.TIMEOUT).until(acks, "0"::equals);
+        nodes.get(0).write(1);
+
+        // It is set up again, also after pt-kill has ended its session.
+        replica.engine.setAckExpiry(Duration.ofSeconds(8));
+        replica.await("the expired acks", obs -> !obs.sendsAcks());
+        replica.engine.follow(follow, EngineNode.TIMEOUT);
+        replica.await("the expiry", obs -> !waiter.get().isEmpty());
+        String killed = waiter.get();
+        replica.server.executeAsRoot("KILL " + killed);
+        replica.await("the kill", obs -> !waiter.get().equals(killed));
+        replica.engine.follow(follow, EngineNode.TIMEOUT);
+        replica.await("a new expiry", obs -> obs.sendsAcks() && !waiter.get().isEmpty());
+
+        replica.close();
+        Polling.await("the acks expire", EngineNode.TIMEOUT).until(acks, "0"::equals);
+    }
+
+    private static String dumpThreads(EngineNode<SqlServer> source) {
+        return query(source, "SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'");
     }
 
     /** The agent tells the leader that a replica's acks are off as soon as such a request has succeeded. */

@@ -177,8 +177,8 @@ public final class MariadbEngine extends SqlEngine {
     // Commands.
 
     @Override
-    protected String disableAcksSql() {
-        return "SET GLOBAL rpl_semi_sync_slave_enabled=0";
+    protected String acksVariable() {
+        return "rpl_semi_sync_slave_enabled";
     }
 
     @Override

@@ -162,8 +162,8 @@ public final class MysqlEngine extends SqlEngine {
     // Commands.
 
     @Override
-    protected String disableAcksSql() {
-        return statusReader.plugins().translate("SET GLOBAL rpl_semi_sync_replica_enabled=0");
+    protected String acksVariable() {
+        return statusReader.plugins().translate("rpl_semi_sync_replica_enabled");
     }
 
     @Override
