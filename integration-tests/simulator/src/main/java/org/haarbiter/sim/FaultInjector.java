@@ -705,6 +705,9 @@ final class FaultInjector {
         boolean slow = !hasWatchdog && random.percent(30);
         world.eventQueue.schedule(slow ? random.millis(60, 1_500) : random.millis(1, 60), () -> {
             agent.hookPending = false;
+            if (agent.watchdog.withinMillis() > 0) {
+                server.limitAcksToConnection();
+            }
             if (server.isResponsive() && (server.isReplicating() || agent.isStoppedByOperator())) {
                 world.count("stop-hook-left-replica");
             } else {
@@ -784,6 +787,14 @@ final class FaultInjector {
                 agent.thaw();
             }
         });
+        long expiryNanos = agent.ackExpiryNanos();
+        if (expiryNanos > 0 && expiryNanos < nanos) {
+            agent.server.schedule(expiryNanos, () -> {
+                if (agent.incarnation() == incarnation) {
+                    agent.server.limitAcksToConnection();
+                }
+            });
+        }
         world.eventQueue.schedule(watchdogTimeout, () -> {
             if (monitored && urgent && agent.incarnation() == incarnation && agent.isFrozen()) {
                 world.count("watchdog-killed-agent");

@@ -368,7 +368,7 @@ final class InvariantChecker {
         }
         if (oldGroup == null && newGroup.epoch() == 1 && world.restores == 0 && history.replicatedWrite != null) {
             // A member that had not reported when the adoption was proposed may have acknowledged writes since.
-            excuseUncountedAck(
+            excuseOutsideAck(
                     history,
                     newGroup,
                     simGroup(newGroup).server(newGroup.primary()),
@@ -422,10 +422,12 @@ final class InvariantChecker {
     }
 
     /**
-     * Stops counting the copies of the latest write if a member that the log does not count has acknowledged it. Such a
-     * member is a semi-sync client outside the group. Invariant 3 still covers the write while its agent runs.
+     * Stops counting the copies of the latest write if a server has acknowledged it on a connection that this epoch's
+     * goals know nothing of: an operator has set it up, or the server has missed the switch (model assumption {@code
+     * NO_STALE_FOLLOWER}). It is then a semi-sync client outside the group, and invariant 3 still covers the write. A
+     * member that was dropped from the sync set has no such excuse.
      */
-    private void excuseUncountedAck(GroupHistory history, Group group, SimServer writer, Collection<Member> counted) {
+    private void excuseOutsideAck(GroupHistory history, Group group, SimServer writer, Collection<Member> counted) {
         Write write = history.replicatedWrite;
         if (write == null || !write.isOn(writer) || isReplicated(group, write.transaction)) {
             return;
@@ -433,17 +435,20 @@ final class InvariantChecker {
         SimGroup servers = simGroup(group);
         List<SimServer> holders = servers.servers.stream()
                 .filter(server -> !server.name.equals(group.primary()) && server.hasReceived(write.transaction))
-                .filter(server ->
-                        counted.stream().noneMatch(member -> member.name().equals(server.name))
-                                || (server.acksTampered && !group.isInSyncSet(server.name)))
+                .filter(server -> (server.followEpoch < group.epoch()
+                                && counted.stream()
+                                        .noneMatch(member -> member.name().equals(server.name)))
+                        || (server.acksTampered && !group.isInSyncSet(server.name)))
                 .toList();
         if (!world.excuses(Exemption.OUTSIDE_CLIENT, !holders.isEmpty())) {
             return;
         }
         world.count("acked-by-uncounted-member");
         history.replicatedWrite = null;
-        if (holders.stream().noneMatch(holder -> servers.agent(holder.name).isUp())) {
-            // No report can show that the member has it.
+        if (holders.stream()
+                .allMatch(holder -> (holder.followEpoch == 0 || holder.acksTampered)
+                        && !servers.agent(holder.name).isUp())) {
+            // An operator has turned its acks on, and no report can show that the server has the write.
             exemptUntilDetected(write, Exemption.OUTSIDE_CLIENT);
         } else {
             history.ackedByUncounted.add(write);
@@ -966,7 +971,7 @@ final class InvariantChecker {
             history.replicatedWrite = write;
             history.replicatedEpoch = epoch;
             if (committed != null) {
-                excuseUncountedAck(history, committed, server, committed.replicas());
+                excuseOutsideAck(history, committed, server, committed.replicas());
                 checkReplicated(history, null, committed, () -> "its acknowledgement by " + server.name);
             }
         }

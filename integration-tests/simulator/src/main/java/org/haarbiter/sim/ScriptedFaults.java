@@ -114,7 +114,12 @@ final class ScriptedFaults {
          * A member that missed a failover alone acknowledges the new primary's last writes. It reports them, and then
          * restarts with an unsupported version.
          */
-        OUT_OF_SYNC_HOLDER_IS_UPGRADED(Engines.MYSQL, Policy.LOSSLESS, 4, Probing.PLAIN);
+        OUT_OF_SYNC_HOLDER_IS_UPGRADED(Engines.MYSQL, Policy.LOSSLESS, 4, Probing.PLAIN),
+        /**
+         * A replica loses its agent and its links, and is dropped. It then reaches the primary again, which no other
+         * host does.
+         */
+        DROPPED_REPLICA_RECONNECTS(Engines.SQL, Policy.LOSSLESS, 4, Probing.PLAIN);
 
         /** The number of scripts that the seeds of {@link SeedRange#SCRIPTED} take in turn. */
         private static final int FIRST_SCRIPTS = 10;
@@ -413,6 +418,18 @@ final class ScriptedFaults {
                 world.network.cut(primary.name, second.name, false);
                 schedule(100, 300, () -> List.of(primary, first).forEach(this::upgrade));
             }
+            case DROPPED_REPLICA_RECONNECTS -> {
+                SimAgent agent = group.agent(first.name);
+                faults.isolate(first.name, true);
+                schedule(0, 600, () -> {
+                    switch (random.nextInt(3)) {
+                        case 0 -> agent.stop("killed");
+                        case 1 -> agent.stopGracefully();
+                        default -> faults.freezeAgent(agent, END_NANOS - world.eventQueue.now());
+                    }
+                });
+                reconnectOnceDropped(primary, first);
+            }
             case OUT_OF_SYNC_HOLDER_IS_UPGRADED -> {
                 SimServer holder = group.server(committed.replicas().get(2).name());
                 faults.cutFromMasters(holder);
@@ -420,6 +437,22 @@ final class ScriptedFaults {
                 schedule(1_200, 1_400, () -> loseOutOfSyncHolder(holder));
             }
         }
+    }
+
+    private void reconnectOnceDropped(SimServer primary, SimServer replica) {
+        schedule(100, 200, () -> {
+            if (world.healed) {
+                return;
+            }
+            if (Objects.requireNonNull(world.committed(primary.group)).isInSyncSet(replica.name)) {
+                reconnectOnceDropped(primary, replica);
+                return;
+            }
+            world.count("dropped-replica-reconnected");
+            faults.isolate(primary.name, false);
+            world.network.heal(primary.name, replica.name);
+            world.network.heal(replica.name, primary.name);
+        });
     }
 
     private void loseOutOfSyncHolder(SimServer holder) {

@@ -254,11 +254,19 @@ final class SimAgent extends SimAgentProcess {
         return new EngineCapabilities(kind.toString(), kind, kind == ReplicationProtocol.MYSQL);
     }
 
+    /** See {@link AgentCore#ackExpiryMillis}; 0 for none. */
+    long ackExpiryNanos() {
+        return core == null ? 0 : core.ackExpiryMillis(watchdog) * 1_000_000;
+    }
+
     void stop(String reason) {
         if (isUp() && core != null && !core.replicationMarker().isEmpty()) {
             replicationMarker = core.replicationMarker();
         }
         world.eventQueue.log("agent of " + server.name + " exited: " + reason);
+        if (ackExpiryNanos() > 0) {
+            server.limitAcksToConnection();
+        }
         markExited();
         core = null;
     }
@@ -271,6 +279,9 @@ final class SimAgent extends SimAgentProcess {
     boolean stopGracefully() {
         AgentCore agentCore = Objects.requireNonNull(core, "only a running agent can shut down");
         Step.Fence fence = agentCore.fenceBeforeStop(clock());
+        if (agentCore.isManaged()) {
+            server.limitAcksToConnection();
+        }
         leaseExpiry = agentCore.leaseEndNanos();
         fenceGraceNanos = agentCore.handoverGraceNanos();
         stop("graceful shutdown" + (fence == null ? "" : ", after a fence: " + fence.reason()));
@@ -698,7 +709,10 @@ final class SimAgent extends SimAgentProcess {
             // Simulated clients keep no connections.
             running.sendStatement(() -> running.finish(null));
         } else if (step instanceof Step.Follow follow) {
-            running.sendStatement(() -> makeReadOnly(running, () -> server.follow(follow.request(), running::finish)));
+            running.sendStatement(() -> makeReadOnly(running, () -> {
+                server.followEpoch = follow.epoch();
+                server.follow(follow.request(), running::finish);
+            }));
         } else if (step instanceof Step.ReleaseCommits release) {
             running.sendStatement(() -> server.releaseCommits(release.replicated(), running::finish));
         } else if (step instanceof Step.Rebuild rebuild) {

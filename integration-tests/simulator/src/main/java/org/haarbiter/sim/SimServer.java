@@ -182,6 +182,12 @@ final class SimServer extends SimProcess {
 
     private boolean semiSync;
 
+    /** See {@link org.haarbiter.agent.engine.Engine#limitAcksToConnection}. */
+    private boolean acksLimited;
+
+    /** The epoch of the latest {@link #follow}; 0 if an operator has configured the replication. */
+    long followEpoch;
+
     /**
      * True once an operator has toggled the acks of this server. An asynchronous replica then acts like a client
      * outside the group.
@@ -888,6 +894,14 @@ final class SimServer extends SimProcess {
         if (offline || (isRedis() && !master && !servesReplicas && (dump == null || dump.resyncing))) {
             return;
         }
+        if (replica.acksLimited && replica.semiSync) {
+            group.world.count("acks-ended-with-connection");
+            replica.semiSync = false;
+            if (isMysql()) {
+                replica.receiverEnabled = false;
+                return;
+            }
+        }
         BinlogDump connection = new BinlogDump(replica);
         if (isRedis()) {
             syncRedisReplica(connection, replicaAttempt);
@@ -1565,6 +1579,10 @@ final class SimServer extends SimProcess {
         }
     }
 
+    void limitAcksToConnection() {
+        acksLimited = !isRedis() && semiSync;
+    }
+
     void follow(FollowRequest request, Callback callback) {
         if (diskFull) {
             if (!request.sendsAcks()) {
@@ -1587,6 +1605,7 @@ final class SimServer extends SimProcess {
         master = false;
         source = request.source();
         semiSync = request.sendsAcks();
+        acksLimited = false;
         receiverEnabled = !kept.hasReceiver();
         if (receiverEnabled) {
             connect();
@@ -1633,6 +1652,7 @@ final class SimServer extends SimProcess {
         group.world.eventQueue.log("an operator changes the settings of " + name + " (kind " + kind + ")");
         if (kind == 0) {
             semiSync = !semiSync;
+            acksLimited = false;
             acksTampered = true;
             disconnectReceiver();
         } else {
@@ -1648,6 +1668,8 @@ final class SimServer extends SimProcess {
         source = from;
         receiverEnabled = from != null;
         semiSync = true;
+        followEpoch = 0;
+        acksLimited = false;
         writable = enableWrites;
         requiredAcks = acks;
         offline = isMysql() && from == null && !enableWrites;
@@ -1782,7 +1804,7 @@ final class SimServer extends SimProcess {
                         cancelledUpTo,
                         probeUnackedCommits(),
                         replicaConnections()),
-                semiSync,
+                semiSync && !acksLimited,
                 group.kind == ReplicationProtocol.MARIADB && !group.world.config.unattended()
                         ? List.of(LOSES_COMMITS)
                         : List.of(),

@@ -401,6 +401,13 @@ final class MutantCatalog {
                     "Problem unreadable = server.unreadableReason();",
                     "Problem unreadable = null;"),
             mutant(
+                    Script.DROPPED_REPLICA_RECONNECTS,
+                    "a dropped replica whose agent has failed reconnects with acks",
+                    InvariantChecker.UNDER_REPLICATED,
+                    agent("AgentCore"),
+                    "isManaged() && watchdog.withinMillis() == 0",
+                    "false"),
+            mutant(
                     Script.OUT_OF_SYNC_HOLDER_IS_UPGRADED,
                     "the acks of an out-of-sync member are forgotten when it restarts",
                     LOST_WRITE,
