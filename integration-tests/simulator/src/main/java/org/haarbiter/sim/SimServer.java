@@ -185,6 +185,9 @@ final class SimServer extends SimProcess {
     /** See {@link org.haarbiter.agent.engine.Engine#limitAcksToConnection}. */
     private boolean acksLimited;
 
+    /** True if that limit has stopped MySQL's receiver, which then shows an error. */
+    private boolean receiverFailed;
+
     /** The epoch of the latest {@link #follow}; 0 if an operator has configured the replication. */
     long followEpoch;
 
@@ -899,6 +902,7 @@ final class SimServer extends SimProcess {
             replica.semiSync = false;
             if (isMysql()) {
                 replica.receiverEnabled = false;
+                replica.receiverFailed = true;
                 return;
             }
         }
@@ -1100,7 +1104,7 @@ final class SimServer extends SimProcess {
     ReplicationThreads stoppedThreads() {
         return source == null || isRedis()
                 ? ReplicationThreads.NONE
-                : ReplicationThreads.of(!receiverEnabled, stoppedByOperator.hasApplier());
+                : ReplicationThreads.of(!receiverEnabled && !receiverFailed, stoppedByOperator.hasApplier());
     }
 
     private void applyLater() {
@@ -1606,6 +1610,7 @@ final class SimServer extends SimProcess {
         source = request.source();
         semiSync = request.sendsAcks();
         acksLimited = false;
+        receiverFailed = false;
         receiverEnabled = !kept.hasReceiver();
         if (receiverEnabled) {
             connect();

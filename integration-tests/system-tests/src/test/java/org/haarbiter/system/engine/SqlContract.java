@@ -363,6 +363,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                         : rows(replica).contains(2L));
         primary.await("a commit without an ack", obs -> obs.waitingMillis() > 200 && obs.syncReplicas() == 0);
         assertThat(rows(primary)).doesNotContain(2L);
+        // Otherwise the next agent would take it for an operator's stop.
+        assertThat(replica.probe().stoppedThreads()).isEqualTo(ReplicationThreads.NONE);
 
         replica.engine.follow(follow, EngineNode.TIMEOUT);
         primary.await("a sync replica", obs -> obs.syncReplicas() == 1);
