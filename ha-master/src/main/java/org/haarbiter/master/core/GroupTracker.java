@@ -582,6 +582,9 @@ final class GroupTracker {
         boolean phaseChanged = switchProgress.onApplied(previous, group, reports.get(group.primary()), nowNanos);
         if (phaseChanged) {
             switchTimes.onPhaseEntered(group.phase(), nowNanos);
+            if (pending instanceof SwitchEntries.CandidateSelected && group.phase() instanceof Phase.Promoting) {
+                switchProgress.onOwnSelection(group, reports.values());
+            }
         }
         return phaseChanged;
     }

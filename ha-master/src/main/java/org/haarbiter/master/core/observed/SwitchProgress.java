@@ -1,6 +1,11 @@
 package org.haarbiter.master.core.observed;
 
+import java.util.Collection;
+import java.util.TreeMap;
+import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Trigger;
 import org.jspecify.annotations.Nullable;
@@ -17,6 +22,7 @@ public final class SwitchProgress {
     private long abortedNanos = Long.MIN_VALUE;
     private int abandonedPromotions;
     private @Nullable String hookVeto;
+    private final TreeMap<String, Position> beforeSelection = new TreeMap<>();
 
     /** When this master first saw the group's current epoch and phase. */
     public long phaseSinceNanos() {
@@ -39,6 +45,35 @@ public final class SwitchProgress {
     }
 
     /**
+     * What an out-of-sync member had already been seen with when this master selected a primary; null if it is unknown.
+     * That selection has put these writes into the minimum position, or has given them up.
+     */
+    public @Nullable Position beforeSelection(String member) {
+        return beforeSelection.get(member);
+    }
+
+    /**
+     * Records that this master's own selection was applied, so the new primary has no goal yet. Another master may
+     * apply it after that primary's first writes.
+     */
+    public void onOwnSelection(Group group, Collection<ReceivedReport> reports) {
+        for (ReceivedReport lastReport : reports) {
+            String member = lastReport.report().member();
+            HighWaterMarks.Mark mark = lastReport.data().unreachedMark();
+            if (group.isLosslessByAcks() && isOutOfSync(group, member)) {
+                beforeSelection.put(
+                        member,
+                        mark == null ? lastReport.received() : mark.received().union(lastReport.received()));
+            }
+        }
+    }
+
+    private static boolean isOutOfSync(Group group, String member) {
+        Member found = group.members().get(member);
+        return found != null && found.status() == MembershipStatus.OUT_OF_SYNC && found.donor() == null;
+    }
+
+    /**
      * Records the group's new state in the log.
      *
      * @param previous null if this master has had no state of the group
@@ -46,6 +81,8 @@ public final class SwitchProgress {
      * @return whether a new phase or epoch has begun
      */
     public boolean onApplied(@Nullable Group previous, Group group, @Nullable ReceivedReport primary, long nowNanos) {
+        // It may receive other transactions with the same GTIDs now.
+        beforeSelection.keySet().removeIf(member -> !isOutOfSync(group, member));
         Phase before = previous == null ? null : previous.phase();
         Phase phase = group.phase();
         boolean sameEpoch = previous != null && previous.epoch() == group.epoch();
@@ -107,5 +144,7 @@ public final class SwitchProgress {
     /** Forgets the result of a hook that ran in an earlier term. */
     public void onLeaderStarted() {
         hookVeto = null;
+        // A snapshot may have skipped a member's return.
+        beforeSelection.clear();
     }
 }

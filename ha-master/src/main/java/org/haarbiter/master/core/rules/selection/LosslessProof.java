@@ -87,17 +87,20 @@ public final class LosslessProof {
             }
             // A restart does not revoke a replica's acks.
             HighWaterMarks.Mark mark = lastReport.data().unreachedMark();
-            if (isAhead(group, lastReport.received(), sealed)
-                    || (mark != null && isAhead(group, mark.received(), sealed))) {
+            Position earlier = snapshot.observations().switchProgress().beforeSelection(member.name());
+            if (isAhead(group, lastReport.received(), earlier, sealed)
+                    || (mark != null && isAhead(group, mark.received(), earlier, sealed))) {
                 return member.name();
             }
         }
         return null;
     }
 
-    private static boolean isAhead(Group group, Position position, List<Position> sealed) {
+    private static boolean isAhead(Group group, Position position, @Nullable Position earlier, List<Position> sealed) {
         Position writes = group.acknowledgedPart(position);
-        return !group.parsedMinPosition().covers(writes) && sealed.stream().noneMatch(other -> other.covers(writes));
+        return (earlier == null || !earlier.covers(position))
+                && !group.parsedMinPosition().covers(writes)
+                && sealed.stream().noneMatch(other -> other.covers(writes));
     }
 
     /** Model rules: {@code COUNT_ONLY_COMPLETE}, {@code COUNT_ONLY_SYNC}. */
