@@ -22,6 +22,15 @@ final class AckLease {
     }
 
     /**
+     * True if a goal is recent enough to turn acks on.
+     *
+     * @param sentNanos when the heartbeat that it responds to was sent; {@link Long#MIN_VALUE} if unknown
+     */
+    boolean isGoalCurrent(long sentNanos, long nowNanos) {
+        return sentNanos > nowNanos - responseTimeoutNanos;
+    }
+
+    /**
      * True from the expiry until the next response.
      *
      * @param responseNanos when the latest response of a leader arrived

@@ -46,6 +46,7 @@ public final class AgentCore {
     private final EngineCapabilities capabilities;
     private final ClockSample clock;
     private final long session;
+    private final long startNanos;
 
     private final HeartbeatTracker heartbeats;
     private final WriteLease lease;
@@ -117,6 +118,7 @@ public final class AgentCore {
         this.capabilities = capabilities;
         this.clock = new ClockSample(timeouts);
         this.session = session;
+        this.startNanos = nowNanos;
         this.timeouts = timeouts;
         this.prober = new PrimaryProber(timeouts);
         this.heartbeats = new HeartbeatTracker(session, AgentTimeouts.nanos(timeouts.leaseMillis()));
@@ -497,18 +499,33 @@ public final class AgentCore {
 
     /**
      * See {@link org.haarbiter.agent.engine.Engine#setAckExpiry}; in ms. It replaces {@link AckLease} for an agent that
-     * has failed, so it must end before the leader drops the replica, which takes four leases. Model assumption: {@code
-     * LOST_STAYS_AWAY}.
+     * has failed, and must end before the leader drops the replica. That takes four leases without a heartbeat, and two
+     * without a connection to the primary. Model assumption: {@code LOST_STAYS_AWAY}.
      *
-     * @return 0 if the server is not managed, or if a stop hook runs whenever this agent exits or hangs
+     * @return 0 if the server is not adopted, or if the stop hook would run in time. The expiry shows as a long query
      */
-    public long ackExpiryMillis(WatchdogStatus watchdog) {
-        return isManaged() && watchdog.withinMillis() == 0 ? timeouts.leaseMillis() : 0;
+    public long ackExpiryMillis(WatchdogStatus watchdog, long nowNanos) {
+        // A hung replica's agent is killed after two leases, which is too late if it has lost the leader before.
+        boolean hookSuffices = watchdog.kind().compareTo(WatchdogStatus.Kind.IN_TIME) >= 0
+                && heartbeats.isGoalFrom(nowNanos - AgentTimeouts.nanos(timeouts.leaseMillis()));
+        return mayBeSyncReplica() && !hookSuffices ? timeouts.leaseMillis() / 2 : 0;
     }
 
-    /** True if the current goal allows the agent to modify its server. */
-    public boolean isManaged() {
-        return goal != null && goal.role() != TargetRole.OBSERVE;
+    /** True if the leader may count the server's acks, which must then not outlast this agent. */
+    public boolean mayBeSyncReplica() {
+        return capabilities.protocol().gtidBased()
+                && fencing.guardsServer(goal)
+                && observation().state() != ServerState.DEAD
+                && !observation().writable()
+                && (goal == null || goal.role() != TargetRole.PRIMARY);
+    }
+
+    /** True if an earlier agent has left acks on, and this one has no goal with which {@link AckLease} could end them. */
+    public boolean hasUnconfirmedAcks(long nowNanos) {
+        return goal == null
+                && mayBeSyncReplica()
+                && observation().sendsAcks()
+                && nowNanos - startNanos >= AgentTimeouts.nanos(timeouts.leaseMillis());
     }
 
     /** The current goal; null before the first. */

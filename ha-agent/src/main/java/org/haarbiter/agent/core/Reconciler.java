@@ -515,6 +515,13 @@ final class Reconciler {
                 && ackLease.hasExpired(server, heartbeats.acceptedNanos(), nowNanos)) {
             return state.sealedEpoch() == goal.epoch() ? null : new Step.Seal(goal.epoch());
         }
+        if (replica.sendsAcks()
+                && !server.sendsAcks()
+                && capabilities.protocol().gtidBased()
+                && !ackLease.isGoalCurrent(heartbeats.respondedSentNanos(), nowNanos)) {
+            // The acks may have expired while this agent hung, and the leader may have dropped the replica since.
+            return null;
+        }
         HostPort source = replica.source();
         boolean sameSource = source.equals(server.source());
         SourceEvidence evidence = sourceEvidence(replica);

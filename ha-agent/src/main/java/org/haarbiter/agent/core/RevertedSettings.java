@@ -26,7 +26,7 @@ final class RevertedSettings {
     private long expiryPossibleNanos = Long.MIN_VALUE;
 
     RevertedSettings(int leaseMillis) {
-        this.expiryGapNanos = AgentTimeouts.nanos(leaseMillis) / 2;
+        this.expiryGapNanos = AgentTimeouts.nanos(leaseMillis) / 3;
     }
 
     /** Records that the server has fully responded to a probe that started at this time. */

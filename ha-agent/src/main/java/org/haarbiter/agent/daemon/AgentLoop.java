@@ -110,6 +110,7 @@ public final class AgentLoop implements AutoCloseable {
 
     // Confined to the loop thread.
     private boolean probing;
+    private boolean inheritedAcksLimited;
     private boolean probeAgain;
     private @Nullable String loggedUnreachableReason;
     private long nextHeartbeatNanos;
@@ -241,9 +242,8 @@ public final class AgentLoop implements AutoCloseable {
             core.onResponse(response, ticker.nanos());
             engine.markLeaderContact(
                     Duration.ofNanos(core.leaderContactNanos(timing.heartbeatIntervalMillis(), ticker.nanos())));
-            engine.setAckExpiry(Duration.ofMillis(core.ackExpiryMillis(watchdog.status())));
             latestGoal = core.goal();
-            if (core.isManaged()) {
+            if (isManaged()) {
                 engine.markAdopted();
             } else if (isReleased()) {
                 engine.markReleased();
@@ -254,6 +254,12 @@ public final class AgentLoop implements AutoCloseable {
     private boolean isReleased() {
         Goal goal = core.goal();
         return goal != null && goal.released();
+    }
+
+    /** True if the current goal allows the agent to modify its server. Call on the loop thread. */
+    boolean isManaged() {
+        Goal goal = core.goal();
+        return goal != null && goal.role() != TargetRole.OBSERVE;
     }
 
     /** Handles another agent's lease request. Call on the loop thread. */
@@ -391,7 +397,7 @@ public final class AgentLoop implements AutoCloseable {
         boolean primary =
                 goal != null && goal.role() == TargetRole.PRIMARY && core.hasLease(goal.epoch(), now) && !dead;
         return new VirtualIpPolicy.Input(
-                core.isManaged(),
+                isManaged(),
                 goal == null ? 0 : goal.epoch(),
                 primary ? now + core.leaseRemainingNanos(now) : Long.MIN_VALUE,
                 core.leaseEndNanos(),
@@ -445,12 +451,22 @@ public final class AgentLoop implements AutoCloseable {
                 peers.broadcast(request);
             }
             nextHeartbeatNanos = Math.max(nextHeartbeatNanos + toNanos(timing.heartbeatIntervalMillis()), now);
+            superviseAcks(now);
             if (core.isProbeDue()) {
                 probe();
             }
         }
         if (core.isPositionAwaited() && !probing) {
             probe();
+        }
+    }
+
+    private void superviseAcks(long now) {
+        engine.setAckExpiry(Duration.ofMillis(core.ackExpiryMillis(watchdog.status(), now)));
+        if (!inheritedAcksLimited && core.hasUnconfirmedAcks(now)) {
+            inheritedAcksLimited = true;
+            // On this thread it precedes the step of a goal that arrives meanwhile.
+            commandExecutor.execute(() -> StopHook.limitAcks(engine, Duration.ofMillis(timing.commandTimeoutMillis())));
         }
     }
 
@@ -758,15 +774,11 @@ public final class AgentLoop implements AutoCloseable {
                     Step.Fence fence = closed ? null : core.fenceBeforeStop(ticker.nanos());
                     AgentCore.WriteStatus writes =
                             fence == null ? core.writeStatus(ticker.nanos()) : AgentCore.WriteStatus.STOPPED;
-                    boolean managed = core.isManaged();
                     closed = true;
                     // Fail the load balancers' health checks before fencing.
                     health = null;
                     fenceExecutor.execute(() -> {
                         boolean safe = fence == null || tryFence(fence);
-                        if (managed) {
-                            StopHook.limitAcks(engine, Duration.ofMillis(timing.probeTimeoutMillis()));
-                        }
                         if (virtualIps != null) {
                             virtualIps.stop(fence != null);
                             virtualIps.awaitStop();
@@ -845,6 +857,21 @@ public final class AgentLoop implements AutoCloseable {
         if (virtualIps != null) {
             virtualIps.stop(false);
         }
+    }
+
+    /**
+     * Runs a last command after {@link #stopGracefully}, once the running one has ended. If that takes longer than the
+     * timeout, it runs beside it.
+     */
+    void runAfterCommand(Runnable last, Duration timeout) {
+        try {
+            commandExecutor.submit(() -> {}).get(timeout.toNanos(), TimeUnit.NANOSECONDS);
+        } catch (RejectedExecutionException | ExecutionException | TimeoutException e) {
+            LOG.warn("a command is still running: {}", ErrorText.of(e));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        last.run();
     }
 
     /** Waits for the command that was running at {@link #close}, for as long as one that enables writes may take. */

@@ -90,6 +90,7 @@ public final class AgentNode implements AutoCloseable {
      */
     private static final int MIN_STALE_MILLIS = 2_000;
 
+    private static final Duration REPLICA_STOP_TIMEOUT = Duration.ofSeconds(2);
     private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
 
     /** How long a planned stop waits at least for a switchover to start. It covers a leader election. */
@@ -404,7 +405,7 @@ public final class AgentNode implements AutoCloseable {
         watchdog.reportStatus(() -> describeStatus(heartbeat.report()));
         EpochStamp stamp = heartbeat.report().agentStatus().stamp();
         // A stored epoch means that the member is adopted, which an observed member of an adopted group is not.
-        if (stamp.epoch() > 0 && stamp.replaces(storedStamp) && !persistingEpoch && core.isManaged()) {
+        if (stamp.epoch() > 0 && stamp.replaces(storedStamp) && !persistingEpoch && loop.isManaged()) {
             persistingEpoch = true;
             persistEpoch(stamp);
         }
@@ -773,6 +774,11 @@ public final class AgentNode implements AutoCloseable {
                 LOG.error("cannot hand over the lease to the next agent: {}", ErrorText.of(e));
                 success = false;
             }
+        }
+        if (success && core.mayBeSyncReplica()) {
+            loop.runAfterCommand(
+                    () -> StopHook.leaveReplica(engine, core.observation(), replicationFile, REPLICA_STOP_TIMEOUT),
+                    REPLICA_STOP_TIMEOUT);
         }
         return success;
     }

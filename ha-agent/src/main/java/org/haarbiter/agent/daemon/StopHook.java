@@ -11,6 +11,7 @@ import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.ReplicationThreads;
 import org.haarbiter.agent.process.HostLock;
 import org.haarbiter.agent.state.AdoptionMarker;
 import org.haarbiter.agent.state.EpochFile;
@@ -254,6 +255,21 @@ final class StopHook {
                 return fenced;
             }
             LockSupport.parkNanos(RETRY_NANOS);
+        }
+    }
+
+    /**
+     * What this hook does for a replica, for an agent that stops gracefully. A receiver that is still connecting is
+     * sealed, because MariaDB decides on the acks of its first connection when it starts.
+     */
+    static void leaveReplica(Engine engine, Observation last, MarkerFile replication, Duration timeout) {
+        limitAcks(engine, timeout);
+        if (last.state() == ServerState.RUNNING
+                && last.source() != null
+                && last.sendsAcks()
+                && !last.receiving()
+                && last.stoppedThreads() == ReplicationThreads.NONE) {
+            seal(engine, replication, timeout);
         }
     }
 

@@ -93,7 +93,7 @@ public interface Engine extends AutoCloseable {
      * Makes the server itself do what {@link #limitAcksToConnection} does, once the agent has exited or has not probed
      * it for this time. Thread-safe; does not block. It takes effect at the next probe.
      *
-     * @param timeout zero for no expiry; otherwise rounded down to seconds, and at least one
+     * @param timeout zero for no expiry; otherwise rounded up to seconds
      */
     default void setAckExpiry(Duration timeout) {}
 

@@ -117,7 +117,7 @@ final class ScriptedFaults {
         OUT_OF_SYNC_HOLDER_IS_UPGRADED(Engines.MYSQL, Policy.LOSSLESS, 4, Probing.PLAIN),
         /**
          * A replica loses its agent and its links, and is dropped. It then reaches the primary again, which no other
-         * host does.
+         * host does. An agent that was only frozen resumes.
          */
         DROPPED_REPLICA_RECONNECTS(Engines.SQL, Policy.LOSSLESS, 4, Probing.PLAIN);
 
@@ -452,6 +452,7 @@ final class ScriptedFaults {
             faults.isolate(primary.name, false);
             world.network.heal(primary.name, replica.name);
             world.network.heal(replica.name, primary.name);
+            schedule(0, 300, primary.group.agent(replica.name)::thaw);
         });
     }
 

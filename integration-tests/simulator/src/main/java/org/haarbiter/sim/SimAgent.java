@@ -22,6 +22,7 @@ import org.haarbiter.common.model.goal.Goal;
 import org.haarbiter.common.model.goal.HeartbeatResponse;
 import org.haarbiter.common.model.goal.Peer;
 import org.haarbiter.common.model.goal.PreparationTask;
+import org.haarbiter.common.model.goal.TargetRole;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.Heartbeat;
 import org.haarbiter.common.model.report.MemberReport;
@@ -256,7 +257,7 @@ final class SimAgent extends SimAgentProcess {
 
     /** See {@link AgentCore#ackExpiryMillis}; 0 for none. */
     long ackExpiryNanos() {
-        return core == null ? 0 : core.ackExpiryMillis(watchdog) * 1_000_000;
+        return core == null ? 0 : core.ackExpiryMillis(watchdog, clock()) * 1_000_000;
     }
 
     void stop(String reason) {
@@ -279,7 +280,7 @@ final class SimAgent extends SimAgentProcess {
     boolean stopGracefully() {
         AgentCore agentCore = Objects.requireNonNull(core, "only a running agent can shut down");
         Step.Fence fence = agentCore.fenceBeforeStop(clock());
-        if (agentCore.isManaged()) {
+        if (agentCore.mayBeSyncReplica()) {
             server.limitAcksToConnection();
         }
         leaseExpiry = agentCore.leaseEndNanos();
@@ -312,6 +313,9 @@ final class SimAgent extends SimAgentProcess {
             }
             epochAcceptedNanos = goal.epoch() == acceptedEpoch ? epochAcceptedNanos : clock();
             acceptedEpoch = goal.epoch();
+            if (server.followEpoch > 0 && goal.role() == TargetRole.REPLICA && server.follows(goal.source())) {
+                server.followEpoch = goal.epoch();
+            }
             world.invariants.onGoalAccepted(server, goal);
             String description = goal.role() + " epoch " + goal.epoch()
                     + (goal.source() == null ? "" : " of " + goal.source().host())
@@ -397,6 +401,9 @@ final class SimAgent extends SimAgentProcess {
     }
 
     private void sendHeartbeat(AgentCore agentCore, long now, boolean due) {
+        if (agentCore.hasUnconfirmedAcks(now)) {
+            server.limitAcksToConnection();
+        }
         Heartbeat heartbeat = agentCore.heartbeat(hostStatus(agentCore.goal()), now);
         if (promoted && probe != null) {
             world.invariants.checkReportAfterPromotion(server, heartbeat.report());

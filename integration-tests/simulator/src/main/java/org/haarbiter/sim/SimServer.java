@@ -188,7 +188,7 @@ final class SimServer extends SimProcess {
     /** True if that limit has stopped MySQL's receiver, which then shows an error. */
     private boolean receiverFailed;
 
-    /** The epoch of the latest {@link #follow}; 0 if an operator has configured the replication. */
+    /** The latest epoch whose goal named the current source; 0 if an operator has configured the replication. */
     long followEpoch;
 
     /**
@@ -1581,6 +1581,10 @@ final class SimServer extends SimProcess {
         if (group.kind == ReplicationProtocol.MARIADB && replicatedSinceStart) {
             lostMillis = -1;
         }
+    }
+
+    boolean follows(@Nullable HostPort address) {
+        return source != null && source.equals(address);
     }
 
     void limitAcksToConnection() {

@@ -405,8 +405,20 @@ final class MutantCatalog {
                     "a dropped replica whose agent has failed reconnects with acks",
                     InvariantChecker.UNDER_REPLICATED,
                     agent("AgentCore"),
-                    "isManaged() && watchdog.withinMillis() == 0",
+                    "mayBeSyncReplica() && !hookSuffices",
                     "false"),
+            mutant(
+                    Script.DROPPED_REPLICA_RECONNECTS,
+                    "an agent that resumes turns a dropped replica's acks on again",
+                    InvariantChecker.UNDER_REPLICATED,
+                    agent("AckLease"),
+                    "sentNanos > nowNanos - responseTimeoutNanos",
+                    "true"),
+            scenarioMutant(
+                    "writes that a selection has given up block the next failover",
+                    master("rules/selection/LosslessProof"),
+                    "(earlier == null || !earlier.covers(position))",
+                    "true"),
             mutant(
                     Script.OUT_OF_SYNC_HOLDER_IS_UPGRADED,
                     "the acks of an out-of-sync member are forgotten when it restarts",

@@ -291,7 +291,8 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
 
     @Override
     public final void limitAcksToConnection(Duration timeout) throws EngineException {
-        if (areAcksEnabled()
+        // A command may have turned them on since the last status.
+        if ((areAcksEnabled() || observer.areAcksRequested())
                 && !fences.attempt(
                         "limiting the acks", false, local.process(), setAcksSql(false), Deadline.after(timeout))) {
             throw new EngineException("the server has not completed " + setAcksSql(false));

@@ -157,6 +157,10 @@ public final class SqlObserver implements AutoCloseable {
         acksRequested = sendsAcks;
     }
 
+    boolean areAcksRequested() {
+        return acksRequested;
+    }
+
     /** See {@link CommitDeadlockDetector#expectAcks}. */
     void beforePromotion(int requiredAcks) {
         deadlockDetector.expectAcks(requiredAcks);

@@ -399,15 +399,16 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         nodes.get(0).write(1);
 
         // It is set up again, also after pt-kill has ended its session.
-        replica.engine.setAckExpiry(Duration.ofSeconds(8));
+        replica.engine.setAckExpiry(Duration.ofSeconds(12));
         replica.await("the expired acks", obs -> !obs.sendsAcks());
         replica.engine.follow(follow, EngineNode.TIMEOUT);
         replica.await("the expiry", obs -> !waiter.get().isEmpty());
-        String killed = waiter.get();
-        replica.server.executeAsRoot("KILL " + killed);
-        replica.await("the kill", obs -> !waiter.get().equals(killed));
-        replica.engine.follow(follow, EngineNode.TIMEOUT);
-        replica.await("a new expiry", obs -> obs.sendsAcks() && !waiter.get().isEmpty());
+        for (String kill : List.of("KILL QUERY ", "KILL ")) {
+            replica.server.executeAsRoot(kill + waiter.get());
+            Polling.await("the kill", EngineNode.TIMEOUT).until(waiter::get, String::isEmpty);
+            replica.await("a new expiry", obs -> !waiter.get().isEmpty());
+            assertThat(acks.call()).isEqualTo("1");
+        }
 
         replica.close();
         Polling.await("the acks expire", EngineNode.TIMEOUT).until(acks, "0"::equals);

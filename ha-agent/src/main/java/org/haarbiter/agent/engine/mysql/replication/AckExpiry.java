@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
  * that turns the replica's acks off, and waits in it for that lock. The server ends the first session when the agent
  * exits or stops renewing it, and then completes the statement.
  *
- * <p>MySQL checks once a second whether a waiting client has left, and then abandons the statement. That wins if it
+ * <p>The server checks once a second whether a waiting client has left, and then abandons the statement. That wins if it
  * falls between the agent's exit and the end of the first session, which are about a millisecond apart.
  */
 public final class AckExpiry implements AutoCloseable {
@@ -100,20 +100,28 @@ public final class AckExpiry implements AutoCloseable {
             long id = holder.connectionId();
             holder.run(
                     server,
-                    "SET SESSION wait_timeout=" + Math.max(1, current.toSeconds()) + "; DO GET_LOCK(" + lock(id)
+                    "SET SESSION wait_timeout=" + (current.toMillis() + 999) / 1_000 + "; DO GET_LOCK(" + lock(id)
                             + ", 0)",
                     deadline);
             holderId = id;
         }
         waiter.withSession(server, deadline, session -> {
             if (!isWaiting(session)) {
-                // The value 2 is invalid, so a cancelled statement fails and changes nothing. MariaDB would complete
-                // it after a KILL QUERY.
-                session.send("SET @expired=GET_LOCK(" + lock(holderId) + ", " + YEAR_SECONDS + "), GLOBAL "
-                        + acksVariable.get() + "=IF(IS_FREE_LOCK(" + cancelLock(holderId) + "), 0, 2)");
+                session.send(expirySql());
             }
             return session;
         });
+    }
+
+    /**
+     * The value 2 is invalid, so a statement that was cancelled or killed fails and changes nothing. MariaDB continues
+     * a statement after KILL QUERY has ended its wait.
+     */
+    private String expirySql() {
+        return "SET SESSION long_query_time=" + YEAR_SECONDS + " /*M! , SESSION max_statement_time=0 */;"
+                + " SET @expired=GET_LOCK(" + lock(holderId) + ", " + YEAR_SECONDS + "), GLOBAL " + acksVariable.get()
+                + "=IF(IS_USED_LOCK(" + lock(holderId) + ")=CONNECTION_ID() AND IS_FREE_LOCK(" + cancelLock(holderId)
+                + "), 0, 2)";
     }
 
     /** False if the statement has ended, for example because an operator has killed it. */
