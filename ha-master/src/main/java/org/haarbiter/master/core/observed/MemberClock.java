@@ -82,6 +82,10 @@ public enum MemberClock {
             keepIf(same(previous, next, report -> report.agentStatus().stamp())
                     && same(previous, next, report -> report.agentStatus().acksDisabled()))),
 
+    /** Since the server was last reported to receive without acks. */
+    RECEIVING_WITHOUT_ACKS((previous, next) ->
+            keepIf(!next.report().agentStatus().acksDisabled() || !next.report().receiving())),
+
     /** Since the agent's accepted term last changed. */
     TERM((previous, next) -> keepIf(same(previous, next, MemberReport::acceptedTerm))),
 

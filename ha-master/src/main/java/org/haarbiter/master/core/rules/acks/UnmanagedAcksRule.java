@@ -15,6 +15,7 @@ import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.verdict.Verdict;
 import org.haarbiter.master.core.rules.verdict.Verdict.Fire;
 import org.haarbiter.master.core.rules.verdict.Verdict.Skip;
+import org.haarbiter.master.core.state.AckRole;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
@@ -193,12 +194,19 @@ public final class UnmanagedAcksRule {
      * have taken its place. A record of such a client in the log must not end meanwhile.
      */
     private static boolean hasStoppedAcks(GroupSnapshot snapshot, ReceivedReport replica, ReceivedReport primary) {
-        if (!replica.report().agentStatus().acksDisabled() || !replica.report().receiving()) {
-            return false;
-        }
         boolean onlyMembers = primary.report().ackStatus().replicas().connections().stream()
                 .allMatch(connection -> snapshot.reports().values().stream()
                         .anyMatch(member -> member.report().serverId().equals(connection.serverId())));
+        if (!replica.report().agentStatus().acksDisabled() || !replica.report().receiving()) {
+            // It may have been sealed since the primary's last probe.
+            String name = replica.report().member();
+            return !onlyMembers
+                    && snapshot.adopted().member(name).ackRole() == AckRole.LEAVING
+                    && replica.sinceNanos(MemberClock.RECEIVING_WITHOUT_ACKS)
+                            > Math.max(
+                                    replica.sinceNanos(MemberClock.FIRST_SEEN),
+                                    primary.probedNanos() - snapshot.heartbeatTimeoutNanos(name));
+        }
         long stoppedNanos = replica.sinceNanos(MemberClock.ACK_ROLE);
         return !snapshot.adopted().primaryTerm().unmanagedAcks().isEmpty()
                 || primary.probedNanos() >= stoppedNanos + SETTLE_NANOS
