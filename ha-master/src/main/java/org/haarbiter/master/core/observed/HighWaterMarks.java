@@ -137,7 +137,20 @@ public final class HighWaterMarks {
         return received.hasPriorPosition()
                 && received.report().member().equals(group.primary())
                 && received.isBehind(mark.received())
-                && received.descendsFrom(mark.received(), group);
+                && (received.descendsFrom(mark.received(), group) || isFromBeforeSelection(mark, group, received));
+    }
+
+    /**
+     * Redis can forget a history before any probe has seen it, so that nothing links the primary to its selection. But
+     * its offset continues, and a restore to the time of such a mark would lower it.
+     */
+    private static boolean isFromBeforeSelection(Mark mark, Group group, ReceivedReport received) {
+        return group.predatesSelection(mark.received())
+                && !received.report().data().prior().rolledBack()
+                && received.comparablePosition().transactions()
+                        > Math.max(
+                                mark.received().transactions(),
+                                group.parsedMinPosition().transactions());
     }
 
     private void compare(
