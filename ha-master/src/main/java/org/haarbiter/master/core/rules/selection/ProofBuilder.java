@@ -2,6 +2,7 @@ package org.haarbiter.master.core.rules.selection;
 
 import java.util.List;
 import org.haarbiter.common.model.DataLoss;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.Proof.Basis;
 import org.haarbiter.common.model.position.Position;
@@ -64,6 +65,29 @@ public final class ProofBuilder {
                                 + snapshot.adopted().primary() + " was reset, closed or restored");
     }
 
+    /**
+     * The proof, unless a filter may have kept rows of the old primary out of its log. Positions do not show that. A
+     * candidate with a filter needs an operator, who accepts the loss.
+     */
+    static Proof unlessFiltered(GroupSnapshot snapshot, ReceivedReport candidate, Proof proof) {
+        String primary = snapshot.adopted().primary();
+        return proof.loss().kind() == DataLoss.Kind.UNKNOWN
+                        || candidate.report().member().equals(primary)
+                        || !hasFilter(snapshot)
+                ? proof
+                : new Proof(
+                        proof.basis(),
+                        DataLoss.UNKNOWN,
+                        proof.explanation() + "; but " + primary + " has a replication filter, so rows may be missing");
+    }
+
+    private static boolean hasFilter(GroupSnapshot snapshot) {
+        ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
+        return primary != null
+                && primary.report().checks().blockers().stream()
+                        .anyMatch(blocker -> blocker.code() == ProblemCode.REPLICATION_FILTER);
+    }
+
     /** The proof for a candidate that discards these received transactions, if there are any. */
     static Proof dropping(Proof proof, Position dropped) {
         return dropped.isEmpty()
@@ -85,7 +109,9 @@ public final class ProofBuilder {
                 ? "writes that " + snapshot.adopted().primary()
                         + " acknowledged since its log was reset, closed or restored may be lost (after a reset,"
                         + " a rebuild exports them to a file); no earlier write is lost"
-                : snapshot.adopted().lossSoFar().mayLoseWrites() ? "no further write is lost" : "lossless";
+                : snapshot.adopted().lossSoFar().mayLoseWrites()
+                        ? "no further write is lost"
+                        : hasFilter(snapshot) ? "no logged write is lost" : "lossless";
         return of(
                 snapshot,
                 basis,

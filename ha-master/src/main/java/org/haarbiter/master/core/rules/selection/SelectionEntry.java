@@ -51,8 +51,9 @@ public final class SelectionEntry {
         if (group.phase() instanceof Phase.Sealing sealing && sealing.catchUp() != null) {
             updateCompatible(group, sealing.catchUp(), targetPosition, compatible);
         }
-        Proof explained = proof.append(
-                CandidateRanking.describePreference(snapshot, candidate.report().member()));
+        Proof explained = ProofBuilder.unlessFiltered(snapshot, candidate, proof)
+                .append(CandidateRanking.describePreference(
+                        snapshot, candidate.report().member()));
         return new Fire(
                 new CandidateSelected(
                         group.name(),
