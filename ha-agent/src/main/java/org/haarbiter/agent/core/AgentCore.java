@@ -123,7 +123,8 @@ public final class AgentCore {
         this.prober = new PrimaryProber(timeouts);
         this.heartbeats = new HeartbeatTracker(session, AgentTimeouts.nanos(timeouts.leaseMillis()));
         this.lease = new WriteLease(timeouts);
-        this.fencing = new FencingPolicy(timeouts, capabilities, lease, knownEpoch, leaseEndNanos, nowNanos);
+        this.fencing = new FencingPolicy(
+                identity.member(), timeouts, capabilities, lease, knownEpoch, leaseEndNanos, nowNanos);
         this.requester = new PeerLeaseRequester(identity, session, heartbeats, lease);
         this.completeness = new DataCompleteness(capabilities, knownEpoch, completenessMarker);
         // The agent of an Elasticsearch cluster cannot close the HTTP connections to its nodes.

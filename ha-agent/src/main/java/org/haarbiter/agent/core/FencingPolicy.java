@@ -7,6 +7,7 @@ import org.haarbiter.common.model.goal.Goal;
 import org.haarbiter.common.model.goal.RoleGoal;
 import org.haarbiter.common.model.goal.TargetRole;
 import org.haarbiter.common.model.report.ServerState;
+import org.haarbiter.common.model.report.StateCause;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,6 +20,7 @@ final class FencingPolicy {
 
     private static final String LOG_BROKEN = "its log was reset or closed, so its commits reach no replica";
 
+    private final String member;
     private final AgentTimeouts timeouts;
     private final EngineCapabilities capabilities;
     private final WriteLease lease;
@@ -65,12 +67,14 @@ final class FencingPolicy {
      * @param leaseEndNanos the expiry of the previous agent's lease; {@link Long#MIN_VALUE} if unknown
      */
     FencingPolicy(
+            String member,
             AgentTimeouts timeouts,
             EngineCapabilities capabilities,
             WriteLease lease,
             long knownEpoch,
             long leaseEndNanos,
             long nowNanos) {
+        this.member = member;
         this.timeouts = timeouts;
         this.capabilities = capabilities;
         this.lease = lease;
@@ -207,6 +211,15 @@ final class FencingPolicy {
         // A busy server that an earlier agent left writable may serve its clients without responding to this one.
         if (server.state() == ServerState.DEAD || (server.state() == ServerState.UNKNOWN && !writable)) {
             return null;
+        }
+        if (server.state() == ServerState.UNKNOWN
+                && server.server().cause() == StateCause.LOGIN_REJECTED
+                && !state.mayWrite(server.withWritable(false))) {
+            // It has started writable, and only a kill can fence it. That is justified once it is a second writer.
+            String primary = goal.stamp().primary();
+            return primary.isEmpty() || primary.equals(member) || goal.role() == TargetRole.OBSERVE
+                    ? null
+                    : new Step.Fence(goal.epoch(), "it has started writable, and " + primary + " is the primary");
         }
         boolean expired = lease.remainingNanos(nowNanos) == 0;
         boolean starting = server.state() == ServerState.STARTING;

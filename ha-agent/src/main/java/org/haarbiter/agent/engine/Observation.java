@@ -184,9 +184,9 @@ public record Observation(
         return with(server.withShard(shard), replication, fullResponse, ageNanos);
     }
 
-    /** Returns a copy in which the server is not writable. */
-    public Observation asReadOnly() {
-        return with(server.withWritable(false), replication, fullResponse, ageNanos);
+    /** Returns a copy in which the server is writable or not. */
+    public Observation withWritable(boolean writable) {
+        return with(server.withWritable(writable), replication, fullResponse, ageNanos);
     }
 
     private Observation with(ServerStatus newServer, ReplicationStatus newReplication, boolean full, long newAgeNanos) {

@@ -17,6 +17,7 @@ import org.haarbiter.common.model.report.ReplicaConnections;
 import org.haarbiter.common.model.report.ReplicationStatus;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.report.ServerStatus;
+import org.haarbiter.common.model.report.StateCause;
 import org.haarbiter.common.scenario.ScenarioLine;
 import org.jspecify.annotations.Nullable;
 
@@ -25,7 +26,8 @@ final class ScenarioServer {
     private static final String SETTINGS =
             "state, detail, responds, full-response, connected, instance, accepts-reads, writable, source,"
                     + " receiving, applying, stopped, received, applied, rebuilding, sync-replicas, sends-acks, elected-term, lag,"
-                    + " max-loss, relay-log, required-acks, commit-wait, cancelled, started-ago, response-age, supported";
+                    + " max-loss, relay-log, required-acks, commit-wait, cancelled, started-ago, response-age, supported,"
+                    + " started-writable";
 
     private ServerState state = ServerState.RUNNING;
     private String detail = "";
@@ -54,6 +56,7 @@ final class ScenarioServer {
     private @Nullable ClusterNode node;
     private boolean responds = true;
     private boolean fullResponse = true;
+    private boolean startedWritable;
     private @Nullable Observation lastResponse;
 
     String instance() {
@@ -75,6 +78,7 @@ final class ScenarioServer {
             case "full-response" -> fullResponse = line.yesOrNo(value, setting);
             case "connected" -> reachable = line.yesOrNo(value, setting);
             case "supported" -> supported = line.yesOrNo(value, setting);
+            case "started-writable" -> startedWritable = line.yesOrNo(value, setting);
             case "instance" -> process = line.number(value, "a process number");
             case "accepts-reads" -> rejectsReads = !line.yesOrNo(value, setting);
             case "writable" -> writable = line.yesOrNo(value, setting);
@@ -118,6 +122,11 @@ final class ScenarioServer {
     Observation probe(long ageNanos) {
         if (!reachable) {
             return Observation.ofState(ServerState.UNKNOWN, detail, "");
+        }
+        if (startedWritable) {
+            return Observation.ofState(ServerState.UNKNOWN, detail, instance())
+                    .withWritable(true)
+                    .withCause(StateCause.LOGIN_REJECTED);
         }
         if (!responds && lastResponse != null) {
             return lastResponse.withState(state, detail, -1);

@@ -319,7 +319,7 @@ final class ElasticsearchOperations {
         try {
             disableWritesUnlessFenced(deadline);
             Observation before = probe.monitor().last();
-            return before == null ? null : before.asReadOnly();
+            return before == null ? null : before.withWritable(false);
         } catch (HttpClientException e) {
             try {
                 setAliasesWritable(settings, client, true, System.nanoTime() + 1_000_000_000);

@@ -359,8 +359,8 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
 
     @Override
     public final Observation observe(Duration timeout) {
-        Observation observation =
-                local.monitor().observe(Deadline.after(timeout).nanos());
+        Observation observation = serverProbe.withStartedWritable(
+                local.monitor().observe(Deadline.after(timeout).nanos()));
         housekeeper.setResponsive(observation.state().acceptsCommands() && serverProbe.isVersionSupported());
         rebuilds.detectLogReset(observation);
         observation = afterProbe(observation);

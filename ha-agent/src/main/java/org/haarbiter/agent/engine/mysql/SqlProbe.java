@@ -27,7 +27,9 @@ import org.haarbiter.agent.process.SqlProcessLocator;
 import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.report.ServerStatus;
+import org.haarbiter.common.model.report.StateCause;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -40,6 +42,7 @@ import org.slf4j.LoggerFactory;
 public final class SqlProbe implements ServerProbe<ServerProcess> {
     private static final Logger LOG = LoggerFactory.getLogger(SqlProbe.class);
 
+    private static final Duration SECOND_LOGIN_TIMEOUT = Duration.ofMillis(500);
     private static final Duration SCAN_INTERVAL = Duration.ofMillis(50);
     private static final long EXPECTED_STALL_MILLIS = 1_500;
 
@@ -72,6 +75,12 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
      * True if the process started while this agent was watching, and has not accepted a connection of the probe yet.
      */
     private boolean starting;
+
+    /** True if the process started while this agent was watching, and has rejected every login of the agent. */
+    private boolean neverLoggedIn;
+
+    /** True if such a process was writable at the last attempt. No agent can have made it so. */
+    private boolean startedWritable;
 
     /** Receives the probe's results, on the probe thread. */
     interface Listener {
@@ -115,6 +124,13 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
         if (rejection != null) {
             throw new EngineException(operation + ": " + rejection);
         }
+    }
+
+    /** Adds what is known about a server that rejects its agent. Probe thread only. */
+    Observation withStartedWritable(Observation observation) {
+        return startedWritable && observation.state() == ServerState.UNKNOWN
+                ? observation.withWritable(true).withCause(StateCause.LOGIN_REJECTED)
+                : observation;
     }
 
     /** How long nothing has listened on the socket; 0 if a server does. Probe thread only. */
@@ -257,6 +273,8 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
     }
 
     private void attachProcess(ServerProcess process) {
+        neverLoggedIn = starting;
+        startedWritable = false;
         monitor.attach(process);
         probeListener.onNewProcess();
         local.exitHandler().watch(process);
@@ -282,6 +300,8 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
     private void login(MysqlConnection connection, Deadline deadline) throws ProbeException {
         try {
             connection.login(deadline);
+            neverLoggedIn = false;
+            startedWritable = false;
             if (SqlDialect.ofVersion(connection.serverVersion()) != local.dialect()) {
                 throw MysqlException.rejected(
                         0,
@@ -300,13 +320,35 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
             if (rejection != null) {
                 throw ProbeException.loginRejected(ServerState.UNKNOWN, rejection);
             }
+            startedWritable =
+                    neverLoggedIn && !e.isTooManyConnections() && local.isAdopted() && isWritableForReplicas();
             throw e.isTooManyConnections()
                     ? ProbeException.loginRejected(ServerState.INACCESSIBLE, e.connectionLimitMessage())
                     : ProbeException.loginRejected(
                             ServerState.UNKNOWN,
-                            "the agent cannot log in as " + settings.agent().user() + " (" + e.getMessage()
+                            (startedWritable ? "it has started writable, and " : "") + "the agent cannot log in as "
+                                    + settings.agent().user() + " (" + e.getMessage()
                                     + "): check user and password in " + settings.credentialsFile()
                                     + "; the account needs: " + local.grantSql());
+        }
+    }
+
+    /** Any account can read {@code read_only}. The socket, unlike the address, cannot lead to another server. */
+    private boolean isWritableForReplicas() {
+        Credentials account = settings.replication();
+        ServerProcess current = monitor.server();
+        Deadline deadline = Deadline.after(SECOND_LOGIN_TIMEOUT);
+        try (MysqlConnection other = MysqlConnection.connect(settings.socket(), account.user(), account.password())) {
+            if (current == null || other.peerPid() != current.pid()) {
+                return false;
+            }
+            other.login(deadline);
+            boolean writable = other.run(MINIMAL_PROBE, deadline).isOff("@@global.read_only");
+            other.quit();
+            return writable;
+        } catch (IOException | MysqlException e) {
+            LOG.debug("asking a server that rejects its agent whether it is writable", e);
+            return false;
         }
     }
 

@@ -10,7 +10,10 @@ public enum StateCause {
     FROZEN,
     /** Its disk has failed or does not respond. */
     DISK,
-    /** The known process is dead, and its successor rejects the agent, which can neither identify nor fence it. */
+    /**
+     * A restarted server rejects the agent. If the state is {@code DEAD}, the agent can neither identify nor fence the
+     * new process. If it is {@code UNKNOWN}, another account has shown that the process is writable.
+     */
     LOGIN_REJECTED,
     /**
      * The process exited during a fence, which kills a server that responds too late. That is no evidence of a crash.

@@ -3,7 +3,9 @@ package org.haarbiter.system.failover;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.Objects;
@@ -27,6 +29,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Injects faults into a real primary under load. Afterwards there is one writable primary, no acknowledged write is
@@ -181,6 +184,39 @@ class FailoverIT {
                     .filteredOn(view -> view.kind().equals("failover"))
                     .singleElement()
                     .satisfies(view -> assertThat(view.safety().proof()).contains("lossless"));
+        }
+        WorkDirectories.delete(workDir);
+    }
+
+    /** The agent kills it only once it is a second writer. */
+    @ParameterizedTest
+    @EnumSource(names = {"MYSQL", "MARIADB"})
+    void restartedPrimaryThatRejectsItsAgentAndStartsWritableIsKilled(TestClusterSpec.Engine engine)
+            throws IOException, SQLException {
+        Path workDir = workDirectory();
+        try (TestCluster cluster = TestCluster.open(
+                TestClusterSpec.of(engine, workDir, false).withMembers(3).withOneMaster())) {
+            SqlServer primary = cluster.awaitSteady(TIMEOUT);
+            cluster.api().awaitRecovered(TestCluster.GROUP, 3, TIMEOUT);
+            cluster.api().command(new AdminCommand.Pause(TestCluster.GROUP, null, 0, "test", "restart the primary"));
+            primary.executeAsRoot("SET sql_log_bin = 0", "ALTER USER " + TestAccount.AGENT.user() + " ACCOUNT LOCK");
+            Files.writeString(
+                    primary.socket().resolveSibling("server.cnf"),
+                    "\n[mysqld]\nread_only=0\nloose_super_read_only=0\nloose_offline_mode=0\n",
+                    StandardOpenOption.APPEND);
+            primary.restart();
+            cluster.api()
+                    .await(
+                            TestCluster.GROUP,
+                            "reports the writable server",
+                            TIMEOUT,
+                            g -> g.problems().stream().anyMatch(p -> p.message().contains("has started writable")));
+            assertThat(primary.queryAsRoot("SELECT @@read_only")).isEqualTo("0");
+
+            cluster.api().command(new AdminCommand.Resume(TestCluster.GROUP, null, "test", "restarted"));
+
+            primary.awaitExit(TIMEOUT);
+            assertThat(cluster.awaitSteady(TIMEOUT).name()).isNotEqualTo(primary.name());
         }
         WorkDirectories.delete(workDir);
     }
