@@ -1210,5 +1210,27 @@ final class MutantCatalog {
                     master("observed/HighWaterMarks"),
                     List.of("report.waitingMillis() > 0", "false"),
                     1_727_890_100,
-                    1));
+                    1),
+            new Mutant(
+                    "a sealed replica that had stopped its acks hides a semi-sync client outside the group",
+                    master("rules/acks/UnmanagedAcksRule"),
+                    List.of("return !onlyMembers", "return false && !onlyMembers"),
+                    633_456_790,
+                    1),
+            new Mutant(
+                    "a mark from before its selection makes a Redis primary count as restored",
+                    master("observed/HighWaterMarks"),
+                    List.of("|| isFromBeforeSelection(mark, group, received)", ""),
+                    733_456_911,
+                    1),
+            scenarioMutant(
+                    "a switch claims no loss despite a replication filter",
+                    master("rules/selection/ProofBuilder"),
+                    "|| !hasFilter(snapshot)",
+                    "|| true"),
+            scenarioMutant(
+                    "a server that has started writable is killed while it is the only writer",
+                    agent("FencingPolicy"),
+                    "primary.isEmpty() || primary.equals(member) ||",
+                    ""));
 }
