@@ -27,6 +27,9 @@ abstract class SiteLossContract {
      */
     private record Episode(String faults, String leader, String expected) {}
 
+    /** Clients keep arriving while commits wait. At this rate they take the default 151 connections within 2 s. */
+    private static final int REQUESTS_PER_SECOND = 80;
+
     private final String engine;
 
     SiteLossContract(String engine) {
@@ -99,7 +102,8 @@ abstract class SiteLossContract {
         List<Episode> episodes = List.of(sequence);
         String output = ScriptRunner.run(
                 Checkout.root(),
-                "chaos.sh --engine " + engine + " --sites " + sites + " --leader "
+                "chaos.sh --engine " + engine + " --requests " + REQUESTS_PER_SECOND + " --sites " + sites
+                        + " --leader "
                         + episodes.stream().map(Episode::leader).collect(Collectors.joining(","))
                         + episodes.stream()
                                 .map(episode -> " --episode " + episode.faults())
