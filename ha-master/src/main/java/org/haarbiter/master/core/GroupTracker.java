@@ -341,6 +341,7 @@ final class GroupTracker {
             gapEndNanos = latest.arrivedNanos();
         }
         observedPrimary = group == null ? observedPrimary.after(latest, reports.values()) : ObservedPrimary.NONE;
+        switchProgress.onReport(previous, latest);
         if (group != null && member.equals(group.primary())) {
             switchProgress.onPrimaryReport(previous, latest);
             writeAvailability.onPrimaryReport(group, latest);

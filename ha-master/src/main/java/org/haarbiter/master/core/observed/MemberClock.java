@@ -82,9 +82,11 @@ public enum MemberClock {
             keepIf(same(previous, next, report -> report.agentStatus().stamp())
                     && same(previous, next, report -> report.agentStatus().acksDisabled()))),
 
+    /** Since the server last began to receive without acks. */
+    ASYNC_START((previous, next) -> keepIf(receivesWithoutAcks(previous) || !receivesWithoutAcks(next))),
+
     /** Since the server was last reported to receive without acks. */
-    RECEIVING_WITHOUT_ACKS((previous, next) ->
-            keepIf(!next.report().agentStatus().acksDisabled() || !next.report().receiving())),
+    ASYNC_SEEN((previous, next) -> keepIf(!receivesWithoutAcks(next))),
 
     /** Since the agent's accepted term last changed. */
     TERM((previous, next) -> keepIf(same(previous, next, MemberReport::acceptedTerm))),
@@ -132,6 +134,10 @@ public enum MemberClock {
     private static boolean samePosition(
             ReceivedReport previous, ReceivedReport next, Function<MemberReport, Object> position) {
         return previous.report().protocol() == next.report().protocol() && same(previous, next, position);
+    }
+
+    private static boolean receivesWithoutAcks(ReceivedReport member) {
+        return member.report().agentStatus().acksDisabled() && member.report().receiving();
     }
 
     private static boolean sameProcess(ReceivedReport previous, ReceivedReport next) {

@@ -3,6 +3,7 @@ package org.haarbiter.master.core.observed;
 import java.util.Collection;
 import java.util.TreeMap;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MembershipStatus;
@@ -65,6 +66,18 @@ public final class SwitchProgress {
                         member,
                         mark == null ? lastReport.received() : mark.received().union(lastReport.received()));
             }
+        }
+    }
+
+    /** Forgets that position once the member has replicated again, because it may have received reused GTIDs. */
+    public void onReport(@Nullable ReceivedReport previous, ReceivedReport latest) {
+        String member = latest.report().member();
+        if (beforeSelection.containsKey(member)
+                && (latest.report().receiving()
+                        || (previous != null
+                                && previous.report().state() == ServerState.RUNNING
+                                && !previous.received().covers(latest.received())))) {
+            beforeSelection.remove(member);
         }
     }
 

@@ -198,11 +198,12 @@ public final class UnmanagedAcksRule {
                 .allMatch(connection -> snapshot.reports().values().stream()
                         .anyMatch(member -> member.report().serverId().equals(connection.serverId())));
         if (!replica.report().agentStatus().acksDisabled() || !replica.report().receiving()) {
-            // It may have been sealed since the primary's last probe.
+            // It may have been sealed since the primary last listed a change of its clients.
             String name = replica.report().member();
             return !onlyMembers
                     && snapshot.adopted().member(name).ackRole() == AckRole.LEAVING
-                    && replica.sinceNanos(MemberClock.RECEIVING_WITHOUT_ACKS)
+                    && replica.sinceNanos(MemberClock.ASYNC_START) < primary.sinceNanos(MemberClock.SYNC_REPLICAS)
+                    && replica.sinceNanos(MemberClock.ASYNC_SEEN)
                             > Math.max(
                                     replica.sinceNanos(MemberClock.FIRST_SEEN),
                                     primary.probedNanos() - snapshot.heartbeatTimeoutNanos(name));
