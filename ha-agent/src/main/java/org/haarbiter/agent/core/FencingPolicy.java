@@ -145,9 +145,27 @@ final class FencingPolicy {
             EnforcementState state,
             @Nullable Step runningStep,
             long nowNanos) {
+        if (goal != null && hasStartedWritable(server) && isSecondWriter(goal)) {
+            return new Step.Fence(
+                    goal.epoch(), "it has started writable, and " + goal.stamp().primary() + " is the primary");
+        }
         return goal == null
-                ? fenceIfUnconfirmed(server, state, nowNanos)
-                : fenceForGoal(server, goal, state, runningStep, nowNanos);
+                ? fenceIfUnconfirmed(withoutStartedWritable(server), state, nowNanos)
+                : fenceForGoal(withoutStartedWritable(server), goal, state, runningStep, nowNanos);
+    }
+
+    /** Such a server rejects the agent, so only a kill can fence it. That needs {@link #isSecondWriter}. */
+    private static boolean hasStartedWritable(Observation server) {
+        return server.state() == ServerState.UNKNOWN && server.server().cause() == StateCause.LOGIN_REJECTED;
+    }
+
+    private static Observation withoutStartedWritable(Observation server) {
+        return hasStartedWritable(server) ? server.withWritable(false) : server;
+    }
+
+    private boolean isSecondWriter(Goal goal) {
+        String primary = goal.stamp().primary();
+        return goal.role() != TargetRole.OBSERVE && !primary.isEmpty() && !primary.equals(member);
     }
 
     /**
@@ -211,15 +229,6 @@ final class FencingPolicy {
         // A busy server that an earlier agent left writable may serve its clients without responding to this one.
         if (server.state() == ServerState.DEAD || (server.state() == ServerState.UNKNOWN && !writable)) {
             return null;
-        }
-        if (server.state() == ServerState.UNKNOWN
-                && server.server().cause() == StateCause.LOGIN_REJECTED
-                && !state.mayWrite(server.withWritable(false))) {
-            // It has started writable, and only a kill can fence it. That is justified once it is a second writer.
-            String primary = goal.stamp().primary();
-            return primary.isEmpty() || primary.equals(member) || goal.role() == TargetRole.OBSERVE
-                    ? null
-                    : new Step.Fence(goal.epoch(), "it has started writable, and " + primary + " is the primary");
         }
         boolean expired = lease.remainingNanos(nowNanos) == 0;
         boolean starting = server.state() == ServerState.STARTING;
@@ -285,7 +294,7 @@ final class FencingPolicy {
      * @param restartNanos how much of the lease the next agent needs to start
      */
     Step.@Nullable Fence fenceBeforeStop(
-            Observation server,
+            Observation observed,
             @Nullable Goal goal,
             EnforcementState state,
             @Nullable Step runningStep,
@@ -296,6 +305,7 @@ final class FencingPolicy {
             return null;
         }
 
+        Observation server = withoutStartedWritable(observed);
         long leaseEnd = leaseEndNanos(goal);
         long leaseNanos = AgentTimeouts.nanos(timeouts.leaseMillis());
         boolean leaseExpiring = leaseEnd == Long.MIN_VALUE || leaseEnd - nowNanos < restartNanos;

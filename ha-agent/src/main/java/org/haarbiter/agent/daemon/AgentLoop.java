@@ -859,11 +859,8 @@ public final class AgentLoop implements AutoCloseable {
         }
     }
 
-    /**
-     * Runs a last command after {@link #stopGracefully}, once the running one has ended. If that takes longer than the
-     * timeout, it runs beside it.
-     */
-    void runAfterCommand(Runnable last, Duration timeout) {
+    /** Waits for the command that was running at {@link #stopGracefully}, at most for this time. */
+    void awaitIdleCommandThread(Duration timeout) {
         try {
             commandExecutor.submit(() -> {}).get(timeout.toNanos(), TimeUnit.NANOSECONDS);
         } catch (RejectedExecutionException | ExecutionException | TimeoutException e) {
@@ -871,7 +868,6 @@ public final class AgentLoop implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
-        last.run();
     }
 
     /** Waits for the command that was running at {@link #close}, for as long as one that enables writes may take. */

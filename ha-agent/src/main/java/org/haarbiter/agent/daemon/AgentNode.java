@@ -64,6 +64,7 @@ import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.settings.Timing;
+import org.haarbiter.common.time.Deadline;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.tls.CertificateReloader;
 import org.haarbiter.common.tls.TlsContext;
@@ -90,7 +91,6 @@ public final class AgentNode implements AutoCloseable {
      */
     private static final int MIN_STALE_MILLIS = 2_000;
 
-    private static final Duration REPLICA_STOP_TIMEOUT = Duration.ofSeconds(2);
     private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
 
     /** How long a planned stop waits at least for a switchover to start. It covers a leader election. */
@@ -117,6 +117,10 @@ public final class AgentNode implements AutoCloseable {
     private final LeaseHandoverFile leaseHandover;
     private final MarkerFile completenessFile;
     private final MarkerFile replicationFile;
+
+    /** A process with several servers has half a lease to stop, or its primaries are fenced. */
+    private final Duration replicaStopTimeout;
+
     private final KillFile killFile;
     private final LastWriteFile lastWrite;
     private final RestartPolicyCheck restartPolicy = new RestartPolicyCheck();
@@ -227,6 +231,7 @@ public final class AgentNode implements AutoCloseable {
         this.preparation = new PreparationRunner(engine::preparer, this::onSourceMoved, stateDirectory, Ticker.SYSTEM);
         this.leaseHandover = new LeaseHandoverFile(stateDirectory);
         this.completenessFile = MarkerFile.completeness(stateDirectory);
+        this.replicaStopTimeout = Duration.ofMillis(timing.leaseMillis() / 3);
         this.replicationFile = MarkerFile.replication(stateDirectory);
         this.replyGate = new ReplyGateHolder(
                 identity.address(), virtualIps == null ? List.of() : virtualIps.addresses(), timing);
@@ -776,9 +781,9 @@ public final class AgentNode implements AutoCloseable {
             }
         }
         if (success && core.mayBeSyncReplica()) {
-            loop.runAfterCommand(
-                    () -> StopHook.leaveReplica(engine, core.observation(), replicationFile, REPLICA_STOP_TIMEOUT),
-                    REPLICA_STOP_TIMEOUT);
+            Deadline deadline = Deadline.after(replicaStopTimeout);
+            loop.awaitIdleCommandThread(deadline.half().remaining());
+            StopHook.leaveReplica(engine, replicationFile, deadline);
         }
         return success;
     }

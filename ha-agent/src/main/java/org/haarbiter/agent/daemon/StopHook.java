@@ -11,7 +11,6 @@ import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.agent.engine.ReplicationThreads;
 import org.haarbiter.agent.process.HostLock;
 import org.haarbiter.agent.state.AdoptionMarker;
 import org.haarbiter.agent.state.EpochFile;
@@ -19,6 +18,7 @@ import org.haarbiter.agent.state.KillFile;
 import org.haarbiter.agent.state.MarkerFile;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.text.ErrorText;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -258,27 +258,24 @@ final class StopHook {
         }
     }
 
-    /**
-     * What this hook does for a replica, for an agent that stops gracefully. A receiver that is still connecting is
-     * sealed, because MariaDB decides on the acks of its first connection when it starts.
-     */
-    static void leaveReplica(Engine engine, Observation last, MarkerFile replication, Duration timeout) {
-        limitAcks(engine, timeout);
-        if (last.state() == ServerState.RUNNING
-                && last.source() != null
-                && last.sendsAcks()
-                && !last.receiving()
-                && last.stoppedThreads() == ReplicationThreads.NONE) {
-            seal(engine, replication, timeout);
+    /** What this hook does for a replica, for an agent that stops gracefully. */
+    static void leaveReplica(Engine engine, MarkerFile replication, Deadline deadline) {
+        if (!limitAcks(engine, deadline.half().remaining())) {
+            seal(engine, replication, deadline.remaining());
         }
     }
 
-    /** See {@link Engine#limitAcksToConnection}. A failure is only logged, because a fence would do more harm. */
-    static void limitAcks(Engine engine, Duration timeout) {
+    /**
+     * See {@link Engine#limitAcksToConnection}. A failure is only logged, because a fence would do more harm.
+     *
+     * @return false if a seal is needed
+     */
+    static boolean limitAcks(Engine engine, Duration timeout) {
         try {
-            engine.limitAcksToConnection(timeout);
+            return engine.limitAcksToConnection(timeout);
         } catch (EngineException e) {
             LOG.warn("this replica may reconnect with acks until an agent runs again: {}", e.getMessage());
+            return true;
         }
     }
 

@@ -86,8 +86,12 @@ public interface Engine extends AutoCloseable {
      * the acks that it sent afterwards. Does nothing on any other server. Call after a probe, on any thread.
      *
      * <p>If the connection breaks, MariaDB reconnects without acks, and MySQL stops its receiver thread.
+     *
+     * @return false if the connection that the receiver is opening may still send acks; only {@link #seal} ends that
      */
-    default void limitAcksToConnection(Duration timeout) throws EngineException {}
+    default boolean limitAcksToConnection(Duration timeout) throws EngineException {
+        return true;
+    }
 
     /**
      * Makes the server itself do what {@link #limitAcksToConnection} does, once the agent has exited or has not probed

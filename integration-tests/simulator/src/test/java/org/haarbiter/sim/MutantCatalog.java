@@ -1231,6 +1231,6 @@ final class MutantCatalog {
             scenarioMutant(
                     "a server that has started writable is killed while it is the only writer",
                     agent("FencingPolicy"),
-                    "primary.isEmpty() || primary.equals(member) ||",
+                    "&& !primary.isEmpty() && !primary.equals(member)",
                     ""));
 }

@@ -290,13 +290,22 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
     }
 
     @Override
-    public final void limitAcksToConnection(Duration timeout) throws EngineException {
+    public final boolean limitAcksToConnection(Duration timeout) throws EngineException {
         // A command may have turned them on since the last status.
-        if ((areAcksEnabled() || observer.areAcksRequested())
-                && !fences.attempt(
-                        "limiting the acks", false, local.process(), setAcksSql(false), Deadline.after(timeout))) {
+        if (!areAcksEnabled() && !observer.areAcksRequested()) {
+            return true;
+        }
+        FullProbe result = fences.queryOrNull(
+                "limiting the acks",
+                local.process(),
+                observer.fullProbe().after(setAcksSql(false)),
+                Deadline.after(timeout));
+        if (result == null) {
             throw new EngineException("the server has not completed " + setAcksSql(false));
         }
+        // MariaDB reads the setting for its first connection when the receiver starts.
+        return observer.updateReplication(result).receiver() != ReplicaStatus.ReceiverState.CONNECTING
+                || local.dialect() != SqlDialect.MARIADB;
     }
 
     private boolean areAcksEnabled() {

@@ -345,7 +345,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         String connection = dumpThreads(primary);
 
         // A restart of the agent costs the replica nothing.
-        replica.engine.limitAcksToConnection(EngineNode.TIMEOUT);
+        assertThat(replica.engine.limitAcksToConnection(EngineNode.TIMEOUT)).isTrue();
         primary.write(1);
         replica.await("the limit", obs -> !obs.sendsAcks());
         replica.engine.follow(follow, EngineNode.TIMEOUT);
@@ -371,6 +371,29 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         awaitRow(replica, 2);
         primary.engine.releaseCommits(replica.probe().received(), EngineNode.TIMEOUT);
         primary.write(3);
+    }
+
+    /** The agent seals a replica for which the limit comes too late. */
+    @Test
+    void limitOfAcksReportsWhetherItCoversTheFirstConnection() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        replica.engine.seal(EngineNode.TIMEOUT);
+        primary.await("no replica", obs -> obs.syncReplicas() == 0);
+        boolean limited;
+        primary.server.freeze();
+        try {
+            replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+            limited = replica.engine.limitAcksToConnection(EngineNode.TIMEOUT);
+        } finally {
+            primary.server.thaw();
+        }
+
+        replica.await("the source's data", obs -> obs.receiving() && obs.sourceLastSeenMillis() >= 0);
+        primary.await("the replica", obs -> !dumpThreads(primary).isEmpty());
+        assertThat(limited).isEqualTo(replica.server instanceof MysqlServer);
+        primary.await("its acks", obs -> obs.syncReplicas() == (limited ? 0 : 1));
     }
 
     @Test
@@ -415,7 +438,9 @@ abstract class SqlContract extends EngineContract<SqlServer> {
     }
 
     private static String dumpThreads(EngineNode<SqlServer> source) {
-        return query(source, "SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'");
+        return query(
+                source,
+                "SELECT COALESCE(MAX(ID), '') FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'");
     }
 
     /** The agent tells the leader that a replica's acks are off as soon as such a request has succeeded. */
