@@ -390,9 +390,10 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             primary.server.thaw();
         }
 
-        replica.await("the source's data", obs -> obs.receiving() && obs.sourceLastSeenMillis() >= 0);
-        primary.await("the replica", obs -> !dumpThreads(primary).isEmpty());
         assertThat(limited).isEqualTo(replica.server instanceof MysqlServer);
+        if (limited) {
+            replica.await("its stop", obs -> replicaStatus(replica.server, "Replica_IO_Running").equals("No"));
+        }
         primary.await("its acks", obs -> obs.syncReplicas() == (limited ? 0 : 1));
     }
 
