@@ -859,15 +859,19 @@ public final class AgentLoop implements AutoCloseable {
         }
     }
 
-    /** Waits for the command that was running at {@link #stopGracefully}, at most for this time. */
-    void awaitIdleCommandThread(Duration timeout) {
+    /**
+     * Gives the command that was running at {@link #stopGracefully} this time to finish. After that it is interrupted,
+     * and sends no further statement.
+     */
+    void endCommands(Duration timeout) {
         try {
             commandExecutor.submit(() -> {}).get(timeout.toNanos(), TimeUnit.NANOSECONDS);
         } catch (RejectedExecutionException | ExecutionException | TimeoutException e) {
-            LOG.warn("a command is still running: {}", ErrorText.of(e));
+            LOG.warn("interrupting a command that is still running: {}", ErrorText.of(e));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+        commandExecutor.shutdownNow();
     }
 
     /** Waits for the command that was running at {@link #close}, for as long as one that enables writes may take. */

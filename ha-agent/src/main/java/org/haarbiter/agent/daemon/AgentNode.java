@@ -782,7 +782,7 @@ public final class AgentNode implements AutoCloseable {
         }
         if (success && core.mayBeSyncReplica()) {
             Deadline deadline = Deadline.after(replicaStopTimeout);
-            loop.awaitIdleCommandThread(deadline.half().remaining());
+            loop.endCommands(deadline.half().remaining());
             StopHook.leaveReplica(engine, replicationFile, deadline);
         }
         return success;
