@@ -392,7 +392,9 @@ abstract class SqlContract extends EngineContract<SqlServer> {
 
         assertThat(limited).isEqualTo(replica.server instanceof MysqlServer);
         if (limited) {
-            replica.await("its stop", obs -> replicaStatus(replica.server, "Replica_IO_Running").equals("No"));
+            replica.await(
+                    "its stop",
+                    obs -> replicaStatus(replica.server, "Replica_IO_Running").equals("No"));
         }
         primary.await("its acks", obs -> obs.syncReplicas() == (limited ? 0 : 1));
     }

@@ -18,8 +18,8 @@ import org.slf4j.LoggerFactory;
  * that turns the replica's acks off, and waits in it for that lock. The server ends the first session when the agent
  * exits or stops renewing it, and then completes the statement.
  *
- * <p>The server checks once a second whether a waiting client has left, and then abandons the statement. That wins if it
- * falls between the agent's exit and the end of the first session, which are about a millisecond apart.
+ * <p>The server checks once a second whether a waiting client has left, and then abandons the statement. That wins if
+ * it falls between the agent's exit and the end of the first session, which are about a millisecond apart.
  */
 public final class AckExpiry implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AckExpiry.class);
@@ -63,7 +63,7 @@ public final class AckExpiry implements AutoCloseable {
     }
 
     /**
-     * Sets the expiry up, renews it or cancels it. Call at each probe. A failure is logged, and retried by a later call.
+     * Sets the expiry up, renews it or cancels it. Call at each probe. A failure is logged, and retried later.
      *
      * @param acksEnabled true if the server's next replication connection would send acks
      */
