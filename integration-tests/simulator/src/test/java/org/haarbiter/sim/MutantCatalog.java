@@ -782,8 +782,8 @@ final class MutantCatalog {
             scenarioMutant(
                     "a leaving replica hides a listed outside client for a second",
                     master("rules/acks/UnmanagedAcksRule"),
-                    "!onlyMembers &&",
-                    "false &&"),
+                    "|| (!onlyMembers",
+                    "|| (false"),
             scenarioMutant(
                     "an exited server is reported with the acks that a step may have lowered",
                     agent("AckTracker"),
