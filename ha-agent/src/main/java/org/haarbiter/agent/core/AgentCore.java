@@ -521,7 +521,7 @@ public final class AgentCore {
                 && (goal == null || goal.role() != TargetRole.PRIMARY);
     }
 
-    /** True if an earlier agent has left acks on, and this one has no goal with which {@link AckLease} could end them. */
+    /** True if an earlier agent has left acks on, and this one has no goal, which {@link AckLease} needs. */
     public boolean hasUnconfirmedAcks(long nowNanos) {
         return goal == null
                 && mayBeSyncReplica()
@@ -705,6 +705,11 @@ public final class AgentCore {
      */
     public long leaseEndNanos() {
         return fencing.leaseEndNanos(goal);
+    }
+
+    /** As {@link #leaseEndNanos}, for the next agent. An agent without a goal leaves a read-only server no lease. */
+    public long handoverLeaseEndNanos() {
+        return reconciler.handoverLeaseEndNanos(observation(), goal);
     }
 
     /**

@@ -145,22 +145,22 @@ final class FencingPolicy {
             EnforcementState state,
             @Nullable Step runningStep,
             long nowNanos) {
-        if (goal != null && hasStartedWritable(server) && isSecondWriter(goal)) {
+        if (goal != null && rejectsAgent(server) && server.writable() && isSecondWriter(goal)) {
             return new Step.Fence(
-                    goal.epoch(), "it has started writable, and " + goal.stamp().primary() + " is the primary");
+                    goal.epoch(), "it is writable, and " + goal.stamp().primary() + " is the primary");
         }
         return goal == null
-                ? fenceIfUnconfirmed(withoutStartedWritable(server), state, nowNanos)
-                : fenceForGoal(withoutStartedWritable(server), goal, state, runningStep, nowNanos);
+                ? fenceIfUnconfirmed(ignoringRejectedLogin(server), state, nowNanos)
+                : fenceForGoal(ignoringRejectedLogin(server), goal, state, runningStep, nowNanos);
     }
 
-    /** Such a server rejects the agent, so only a kill can fence it. That needs {@link #isSecondWriter}. */
-    private static boolean hasStartedWritable(Observation server) {
+    /** Only a kill can fence such a server. That needs {@link #isSecondWriter}. */
+    private static boolean rejectsAgent(Observation server) {
         return server.state() == ServerState.UNKNOWN && server.server().cause() == StateCause.LOGIN_REJECTED;
     }
 
-    private static Observation withoutStartedWritable(Observation server) {
-        return hasStartedWritable(server) ? server.withWritable(false) : server;
+    private static Observation ignoringRejectedLogin(Observation server) {
+        return rejectsAgent(server) ? server.withWritable(false) : server;
     }
 
     private boolean isSecondWriter(Goal goal) {
@@ -305,7 +305,7 @@ final class FencingPolicy {
             return null;
         }
 
-        Observation server = withoutStartedWritable(observed);
+        Observation server = ignoringRejectedLogin(observed);
         long leaseEnd = leaseEndNanos(goal);
         long leaseNanos = AgentTimeouts.nanos(timeouts.leaseMillis());
         boolean leaseExpiring = leaseEnd == Long.MIN_VALUE || leaseEnd - nowNanos < restartNanos;
@@ -342,6 +342,17 @@ final class FencingPolicy {
         return previouslyAdopted
                 ? confirmDeadlineNanos - shorteningNanos + AgentTimeouts.nanos(timeouts.leaseSlackMillis())
                 : Long.MIN_VALUE;
+    }
+
+    /**
+     * See {@link AgentCore#handoverLeaseEndNanos}. The next agent takes a lease as evidence that the server is writable,
+     * and kills a server that it cannot fence.
+     */
+    long handoverLeaseEndNanos(Observation server, @Nullable Goal goal, EnforcementState state) {
+        boolean responded = server.state().acceptsCommands() || rejectsAgent(server);
+        return goal == null && responded && !state.mayWrite(ignoringRejectedLogin(server))
+                ? Long.MIN_VALUE
+                : leaseEndNanos(goal);
     }
 
     /**

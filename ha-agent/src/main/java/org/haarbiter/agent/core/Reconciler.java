@@ -487,6 +487,11 @@ final class Reconciler {
         return fencingPolicy.fenceBeforeStop(server, goal, state, runningStep, promotedNanos, restartNanos, nowNanos);
     }
 
+    /** See {@link AgentCore#handoverLeaseEndNanos}. */
+    long handoverLeaseEndNanos(Observation server, @Nullable Goal goal) {
+        return fencingPolicy.handoverLeaseEndNanos(server, goal, state);
+    }
+
     private boolean isBackingOff(Step step, long nowNanos) {
         return lastStep != null && lastStep.getClass() == step.getClass() && nowNanos < retryNanos;
     }

@@ -785,7 +785,7 @@ public final class AgentLoop implements AutoCloseable {
                         }
                         fenced.complete(safe && replyGate.removeBeforeStop(writes, ticker.nanos()));
                     });
-                    leaseEnd.complete(core.leaseEndNanos());
+                    leaseEnd.complete(core.handoverLeaseEndNanos());
                 } catch (RuntimeException e) {
                     leaseEnd.completeExceptionally(e);
                 }

@@ -465,7 +465,7 @@ final class AgentScenario {
 
     private void stop(AgentCore agent) {
         Step.Fence fence = agent.fenceBeforeStop(nowNanos);
-        long leaseEnd = agent.leaseEndNanos();
+        long leaseEnd = agent.handoverLeaseEndNanos();
         if (fence != null) {
             print("before shutdown: " + describe(fence));
         } else {

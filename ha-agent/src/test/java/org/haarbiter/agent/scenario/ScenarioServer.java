@@ -27,7 +27,7 @@ final class ScenarioServer {
             "state, detail, responds, full-response, connected, instance, accepts-reads, writable, source,"
                     + " receiving, applying, stopped, received, applied, rebuilding, sync-replicas, sends-acks, elected-term, lag,"
                     + " max-loss, relay-log, required-acks, commit-wait, cancelled, started-ago, response-age, supported,"
-                    + " started-writable";
+                    + " rejects-agent";
 
     private ServerState state = ServerState.RUNNING;
     private String detail = "";
@@ -56,7 +56,7 @@ final class ScenarioServer {
     private @Nullable ClusterNode node;
     private boolean responds = true;
     private boolean fullResponse = true;
-    private boolean startedWritable;
+    private boolean rejectsAgent;
     private @Nullable Observation lastResponse;
 
     String instance() {
@@ -78,7 +78,7 @@ final class ScenarioServer {
             case "full-response" -> fullResponse = line.yesOrNo(value, setting);
             case "connected" -> reachable = line.yesOrNo(value, setting);
             case "supported" -> supported = line.yesOrNo(value, setting);
-            case "started-writable" -> startedWritable = line.yesOrNo(value, setting);
+            case "rejects-agent" -> rejectsAgent = line.yesOrNo(value, setting);
             case "instance" -> process = line.number(value, "a process number");
             case "accepts-reads" -> rejectsReads = !line.yesOrNo(value, setting);
             case "writable" -> writable = line.yesOrNo(value, setting);
@@ -123,9 +123,9 @@ final class ScenarioServer {
         if (!reachable) {
             return Observation.ofState(ServerState.UNKNOWN, detail, "");
         }
-        if (startedWritable) {
+        if (rejectsAgent) {
             return Observation.ofState(ServerState.UNKNOWN, detail, instance())
-                    .withWritable(true)
+                    .withWritable(writable)
                     .withCause(StateCause.LOGIN_REJECTED);
         }
         if (!responds && lastResponse != null) {

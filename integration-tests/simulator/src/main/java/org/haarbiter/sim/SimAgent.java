@@ -283,7 +283,7 @@ final class SimAgent extends SimAgentProcess {
         if (agentCore.mayBeSyncReplica()) {
             server.limitAcksToConnection();
         }
-        leaseExpiry = agentCore.leaseEndNanos();
+        leaseExpiry = agentCore.handoverLeaseEndNanos();
         fenceGraceNanos = agentCore.handoverGraceNanos();
         stop("graceful shutdown" + (fence == null ? "" : ", after a fence: " + fence.reason()));
         return fence != null;

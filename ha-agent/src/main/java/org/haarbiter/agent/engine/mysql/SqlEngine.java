@@ -371,7 +371,7 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
 
     @Override
     public final Observation observe(Duration timeout) {
-        Observation observation = serverProbe.withStartedWritable(
+        Observation observation = serverProbe.afterRejectedLogin(
                 local.monitor().observe(Deadline.after(timeout).nanos()));
         housekeeper.setResponsive(observation.state().acceptsCommands() && serverProbe.isVersionSupported());
         rebuilds.detectLogReset(observation);

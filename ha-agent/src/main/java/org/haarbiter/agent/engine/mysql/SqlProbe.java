@@ -76,11 +76,11 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
      */
     private boolean starting;
 
-    /** True if the process started while this agent was watching, and has rejected every login of the agent. */
+    /** True if the process has rejected every login of this agent. */
     private boolean neverLoggedIn;
 
-    /** True if such a process was writable at the last attempt. No agent can have made it so. */
-    private boolean startedWritable;
+    /** Whether such a process was writable at the last attempt; null if no other account could ask it. */
+    private @Nullable Boolean writableWithoutLogin;
 
     /** Receives the probe's results, on the probe thread. */
     interface Listener {
@@ -127,9 +127,9 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
     }
 
     /** Adds what is known about a server that rejects its agent. Probe thread only. */
-    Observation withStartedWritable(Observation observation) {
-        return startedWritable && observation.state() == ServerState.UNKNOWN
-                ? observation.withWritable(true).withCause(StateCause.LOGIN_REJECTED)
+    Observation afterRejectedLogin(Observation observation) {
+        return writableWithoutLogin != null && observation.state() == ServerState.UNKNOWN
+                ? observation.withWritable(writableWithoutLogin).withCause(StateCause.LOGIN_REJECTED)
                 : observation;
     }
 
@@ -273,8 +273,8 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
     }
 
     private void attachProcess(ServerProcess process) {
-        neverLoggedIn = starting;
-        startedWritable = false;
+        neverLoggedIn = true;
+        writableWithoutLogin = null;
         monitor.attach(process);
         probeListener.onNewProcess();
         local.exitHandler().watch(process);
@@ -301,7 +301,7 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
         try {
             connection.login(deadline);
             neverLoggedIn = false;
-            startedWritable = false;
+            writableWithoutLogin = null;
             if (SqlDialect.ofVersion(connection.serverVersion()) != local.dialect()) {
                 throw MysqlException.rejected(
                         0,
@@ -320,13 +320,14 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
             if (rejection != null) {
                 throw ProbeException.loginRejected(ServerState.UNKNOWN, rejection);
             }
-            startedWritable =
-                    neverLoggedIn && !e.isTooManyConnections() && local.isAdopted() && isWritableForReplicas();
+            writableWithoutLogin =
+                    neverLoggedIn && !e.isTooManyConnections() && local.isAdopted() ? isWritableForReplicas() : null;
             throw e.isTooManyConnections()
                     ? ProbeException.loginRejected(ServerState.INACCESSIBLE, e.connectionLimitMessage())
                     : ProbeException.loginRejected(
                             ServerState.UNKNOWN,
-                            (startedWritable ? "it has started writable, and " : "") + "the agent cannot log in as "
+                            (Boolean.TRUE.equals(writableWithoutLogin) ? "it is writable, and " : "")
+                                    + "the agent cannot log in as "
                                     + settings.agent().user() + " (" + e.getMessage()
                                     + "): check user and password in " + settings.credentialsFile()
                                     + "; the account needs: " + local.grantSql());
@@ -334,13 +335,13 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
     }
 
     /** Any account can read {@code read_only}. The socket, unlike the address, cannot lead to another server. */
-    private boolean isWritableForReplicas() {
+    private @Nullable Boolean isWritableForReplicas() {
         Credentials account = settings.replication();
         ServerProcess current = monitor.server();
         Deadline deadline = Deadline.after(SECOND_LOGIN_TIMEOUT);
         try (MysqlConnection other = MysqlConnection.connect(settings.socket(), account.user(), account.password())) {
             if (current == null || other.peerPid() != current.pid()) {
-                return false;
+                return null;
             }
             other.login(deadline);
             boolean writable = other.run(MINIMAL_PROBE, deadline).isOff("@@global.read_only");
@@ -348,7 +349,7 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
             return writable;
         } catch (IOException | MysqlException e) {
             LOG.debug("asking a server that rejects its agent whether it is writable", e);
-            return false;
+            return null;
         }
     }
 

@@ -11,8 +11,8 @@ public enum StateCause {
     /** Its disk has failed or does not respond. */
     DISK,
     /**
-     * A restarted server rejects the agent. If the state is {@code DEAD}, the agent can neither identify nor fence the
-     * new process. If it is {@code UNKNOWN}, another account has shown that the process is writable.
+     * The server rejects the agent. If the state is {@code DEAD}, it was restarted, and the agent can neither identify
+     * nor fence the new process. If it is {@code UNKNOWN}, another account has shown whether the process is writable.
      */
     LOGIN_REJECTED,
     /**

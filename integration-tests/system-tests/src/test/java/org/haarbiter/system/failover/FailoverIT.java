@@ -210,7 +210,7 @@ class FailoverIT {
                             TestCluster.GROUP,
                             "reports the writable server",
                             TIMEOUT,
-                            g -> g.problems().stream().anyMatch(p -> p.message().contains("has started writable")));
+                            g -> g.problems().stream().anyMatch(p -> p.message().contains("it is writable, and")));
             assertThat(primary.queryAsRoot("SELECT @@read_only")).isEqualTo("0");
 
             cluster.api().command(new AdminCommand.Resume(TestCluster.GROUP, null, "test", "restarted"));
