@@ -71,8 +71,9 @@ build() {
   say "creating the class archives, which speed up each start"
   # Without the archive, masters only start more slowly. The error has already been printed.
   "$home/scripts/bin/archive-classes.sh" || true
+  touch -r "$home/target/.building" "$stamp"
   # The benchmarks include the testkit.
-  touch -r "$home/target/.building" "$stamp" "$home/integration-tests/testkit/target/.built"
+  [ "$module" != integration-tests/benchmarks ] || touch -r "$stamp" "$home/integration-tests/testkit/target/.built"
   exec 9>&-
 }
 
