@@ -345,8 +345,8 @@ final class FencingPolicy {
     }
 
     /**
-     * See {@link AgentCore#handoverLeaseEndNanos}. The next agent takes a lease as evidence that the server is writable,
-     * and kills a server that it cannot fence.
+     * See {@link AgentCore#handoverLeaseEndNanos}. The next agent takes a lease as evidence that the server is
+     * writable, and kills a server that it cannot fence.
      */
     long handoverLeaseEndNanos(Observation server, @Nullable Goal goal, EnforcementState state) {
         boolean responded = server.state().acceptsCommands() || rejectsAgent(server);
