@@ -338,7 +338,11 @@ class RedisEngineIT extends RedisContract {
             root.configSet("maxclients", "4");
             EngineNode<RedisServer> node = newNode(server, TestAccount.AGENT.password());
             nodes.add(node);
-            assertThat(node.await("a failed check", obs -> !obs.problems().isEmpty())
+            // The server rejects the probe too, until it has noticed that the earlier agent's connections are closed.
+            assertThat(node.await(
+                                    "a failed check",
+                                    obs -> obs.state() == ServerState.RUNNING
+                                            && !obs.problems().isEmpty())
                             .problems())
                     .singleElement()
                     .returns(ProblemCode.SERVER_QUERY_FAILED, Problem::code)
