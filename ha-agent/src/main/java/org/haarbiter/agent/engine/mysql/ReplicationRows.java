@@ -20,11 +20,12 @@ public record ReplicationRows(
         QueryResult settings,
         QueryResult counters,
         @Nullable SelectedRow logState) {
-    /** The query of these three statements, without a log state. */
-    public static Query<ReplicationRows> query(String channelSql, String settingsSql, String countersSql) {
-        return Query.ofAll(
-                List.of(channelSql, settingsSql, countersSql),
-                results -> new ReplicationRows(results.get(0), results.get(1), results.get(2), null));
+    /** The query of these statements, without a log state. */
+    public static Query<ReplicationRows> query(String channelSql, String settingsSql, List<String> countersSql) {
+        return Query.ofAll(List.of(channelSql, settingsSql), results -> results)
+                .and(
+                        Query.ofAll(countersSql, QueryResult::concat),
+                        (results, counters) -> new ReplicationRows(results.get(0), results.get(1), counters, null));
     }
 
     public ReplicationRows withLogState(SelectedRow row) {

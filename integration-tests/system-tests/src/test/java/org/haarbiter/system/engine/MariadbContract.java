@@ -442,6 +442,17 @@ abstract class MariadbContract extends SqlContract {
         assertThat(succeeded).isEmpty();
     }
 
+    /** The leader lets another replica acknowledge only if the agent reports the stall. */
+    @Test
+    void reportsStallOfWaitingAccountStatement() throws Exception {
+        EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
+        CompletableFuture<Void> statement = CompletableFuture.runAsync(() -> execute(primary, "CREATE USER report"));
+
+        primary.await("a stall", obs -> obs.fullResponse() && obs.waitingMillis() > 1_000);
+
+        assertThat(statement).isNotDone();
+    }
+
     /** Otherwise the cancelled commit would skip the wait, also for new clients' commits that join its group. */
     @Test
     void cancelledCommitInQueueWaitsForAckAfterPromotion() throws Exception {

@@ -15,6 +15,14 @@ public final class QueryResult {
     private final List<String> columns = new ArrayList<>();
     private final List<List<@Nullable String>> rows = new ArrayList<>();
 
+    /** The rows of one or more results with the same columns. */
+    public static QueryResult concat(List<QueryResult> results) {
+        QueryResult all = new QueryResult();
+        all.columns.addAll(results.get(0).columns);
+        results.forEach(result -> all.rows.addAll(result.rows));
+        return all;
+    }
+
     public void addColumn(String name) {
         columns.add(name.toLowerCase(Locale.ROOT));
     }

@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.mysql.mariadb;
 
+import java.util.List;
 import java.util.Objects;
 import org.haarbiter.agent.engine.mysql.ReplicationRows;
 import org.haarbiter.agent.engine.mysql.SqlComponents;
@@ -42,6 +43,26 @@ final class MariadbStatusReader implements StatusReader {
     private static final String WAITING_SESSIONS_COLUMN = " /*M!110500 , (SELECT COUNT(*) FROM"
             + " information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%') AS WAITING */";
 
+    private static final List<String> COUNTERS = List.of("SHOW GLOBAL STATUS WHERE Variable_name IN"
+            + " ('Rpl_semi_sync_master_status',"
+            + "'Rpl_semi_sync_master_clients','Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_master_yes_tx',"
+            + "'Rpl_semi_sync_master_no_times','" + MariadbQueries.UNACKED_COMMITS_COUNTER
+            + "','Binlog_bytes_written','Binlog_snapshot_file','Binlog_snapshot_position',"
+            + "'Rpl_semi_sync_slave_status','Slave_received_heartbeats','Threads_connected',"
+            + "'Connection_errors_max_connections','Uptime','Uptime_since_flush_status')");
+
+    /**
+     * A superset of {@link #COUNTERS}, in the same order, for about 1 ms more of the server's time. With {@code WHERE},
+     * the server also computes {@code Acl_column_grants}. That needs {@code LOCK_grant}, which a {@code CREATE USER} or
+     * {@code GRANT} holds while it waits for an ack. Only the first statement needs the sum over all sessions.
+     */
+    private static final List<String> COUNTERS_BY_PATTERN = List.of(
+            "SHOW GLOBAL STATUS LIKE 'Binlog%'",
+            "SHOW STATUS LIKE '%connect%'",
+            "SHOW STATUS LIKE 'Rpl_semi_sync%'",
+            "SHOW STATUS LIKE 'Slave_received_heartbeats'",
+            "SHOW STATUS LIKE 'Uptime%'");
+
     private final SemiSyncDriftDetector driftDetector;
     private final MariadbWaitingCommits waitingCommits;
     private final MariadbScheduler scheduler;
@@ -60,6 +81,9 @@ final class MariadbStatusReader implements StatusReader {
      * shows them, but is too expensive for the probes of every server.
      */
     private volatile boolean waitCounterSuspect = true;
+
+    /** False once a status has shown that semi-sync is off, until the server is writable. */
+    private volatile boolean commitsMayWait = true;
 
     private volatile String purged = "";
 
@@ -90,6 +114,9 @@ final class MariadbStatusReader implements StatusReader {
         scheduler.onProbe(row.text("@@global.event_scheduler"));
         boolean isOffline = row.isOn(MariadbOfflineMode.IS_ON);
         waitingCommits.onProbe(isOffline);
+        if (row.isOff("@@global.read_only")) {
+            commitsMayWait = true;
+        }
         return new ProbeResult(
                 row.text("@@global.server_id"),
                 row.text("@@version"),
@@ -110,13 +137,8 @@ final class MariadbStatusReader implements StatusReader {
                         + " @@global.sync_binlog=1 AND @@global.innodb_flush_log_at_trx_commit=3 AS DURABLE,"
                         + " @@global.rpl_semi_sync_slave_enabled AS REPLICA_ENABLED, " + RelayLogSettings.COLUMNS
                         + (waitCounterSuspect ? WAITING_SESSIONS_COLUMN : "");
-        String countersSql = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_master_status',"
-                + "'Rpl_semi_sync_master_clients','Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_master_yes_tx',"
-                + "'Rpl_semi_sync_master_no_times','" + MariadbQueries.UNACKED_COMMITS_COUNTER
-                + "','Binlog_bytes_written','Binlog_snapshot_file','Binlog_snapshot_position',"
-                + "'Rpl_semi_sync_slave_status','Slave_received_heartbeats','Threads_connected',"
-                + "'Connection_errors_max_connections','Uptime','Uptime_since_flush_status')";
-        return ReplicationRows.query(MariadbChannelStatus.QUERY.sql(), settingsSql, countersSql)
+        return ReplicationRows.query(
+                        MariadbChannelStatus.QUERY.sql(), settingsSql, commitsMayWait ? COUNTERS_BY_PATTERN : COUNTERS)
                 .and(MariadbQueries.LOG_STATE, ReplicationRows::withLogState);
     }
 
@@ -139,6 +161,7 @@ final class MariadbStatusReader implements StatusReader {
             }
         }
         boolean sourceEnabled = settings.text(0, "SOURCE_ENABLED").equals("1");
+        commitsMayWait = sourceEnabled;
         boolean suspended = sourceEnabled
                 && !counters.variable("Rpl_semi_sync_master_status").equals("ON");
         // RESET MASTER suspends semi-sync while it runs. The next probe reports the reset, which permits a failover.

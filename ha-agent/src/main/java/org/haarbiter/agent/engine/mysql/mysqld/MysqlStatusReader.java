@@ -144,7 +144,7 @@ final class MysqlStatusReader implements StatusReader {
                 + "'Rpl_semi_sync_source_clients','Rpl_semi_sync_source_wait_sessions','Rpl_semi_sync_source_yes_tx',"
                 + "'Rpl_semi_sync_source_no_times','Rpl_semi_sync_replica_status',"
                 + "'Threads_connected','Connection_errors_max_connections')";
-        return ReplicationRows.query(channelSql, loaded.translate(settingsSql), loaded.translate(countersSql));
+        return ReplicationRows.query(channelSql, loaded.translate(settingsSql), List.of(loaded.translate(countersSql)));
     }
 
     @Override

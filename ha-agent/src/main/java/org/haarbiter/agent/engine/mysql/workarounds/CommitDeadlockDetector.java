@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * Detects a MySQL server that waits for an ack which it can never receive. An account statement, such as CREATE USER or
  * GRANT, holds the ACL cache lock until its commit is acknowledged, and a replica needs that lock to log in. So does
  * every SET GLOBAL and every query of performance_schema, and KILL does not end the wait. Only a restart does. MariaDB
- * releases its lock first.
+ * holds only a lock that no login needs.
  *
  * <p>The probe takes no lock, so such a server looks healthy, while one status query stays pending and no commit
  * completes. That is only a suspicion: an account statement or a backup behind one large commit looks the same. The
