@@ -707,7 +707,7 @@ public final class AgentCore {
         return fencing.leaseEndNanos(goal);
     }
 
-    /** As {@link #leaseEndNanos}, for the next agent. An agent without a goal leaves a read-only server no lease. */
+    /** As {@link #leaseEndNanos}, for the next agent. Without a goal, none for a server that needs no fence. */
     public long handoverLeaseEndNanos() {
         return reconciler.handoverLeaseEndNanos(observation(), goal);
     }

@@ -349,7 +349,7 @@ final class FencingPolicy {
      * writable, and kills a server that it cannot fence.
      */
     long handoverLeaseEndNanos(Observation server, @Nullable Goal goal, EnforcementState state) {
-        boolean responded = server.state().acceptsCommands() || rejectsAgent(server);
+        boolean responded = (server.state().acceptsCommands() && server.responded()) || rejectsAgent(server);
         return goal == null && responded && !state.mayWrite(ignoringRejectedLogin(server))
                 ? Long.MIN_VALUE
                 : leaseEndNanos(goal);

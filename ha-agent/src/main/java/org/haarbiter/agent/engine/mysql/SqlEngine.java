@@ -303,12 +303,9 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
         if (result == null) {
             throw new EngineException("the server has not completed " + setAcksSql(false));
         }
-        // MariaDB reads the setting for its first connection when the receiver starts. A seal would start an applier
-        // that an operator has stopped.
-        ReplicaStatus status = observer.updateReplication(result);
-        return local.dialect() != SqlDialect.MARIADB
-                || status.receiver() != ReplicaStatus.ReceiverState.CONNECTING
-                || status.stoppedThreads().hasApplier();
+        // MariaDB reads the setting for its first connection when the receiver starts.
+        return observer.updateReplication(result).receiver() != ReplicaStatus.ReceiverState.CONNECTING
+                || local.dialect() != SqlDialect.MARIADB;
     }
 
     private boolean areAcksEnabled() {
