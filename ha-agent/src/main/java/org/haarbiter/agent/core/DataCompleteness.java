@@ -60,6 +60,14 @@ final class DataCompleteness {
     /** True if the server has reached a barrier, and is complete once it has applied {@link #unverifiedPosition}. */
     private boolean barrierReached;
 
+    /**
+     * The first barrier since the last loss; null for none. Each goal brings a later one, which a receiver that lags
+     * behind a busy primary would never reach.
+     */
+    private @Nullable String firstBarrier;
+
+    private long firstBarrierEpoch;
+
     private boolean sourceChecked;
 
     /** See {@link #startConfirmed}. */
@@ -160,6 +168,12 @@ final class DataCompleteness {
      * @return true if the server has just lost some
      */
     boolean detectLoss(Observation before, Observation current) {
+        boolean lost = compareReceived(before, current);
+        firstBarrier = lost ? null : firstBarrier;
+        return lost;
+    }
+
+    private boolean compareReceived(Observation before, Observation current) {
         if (!capabilities.protocol().gtidBased()
                 || !before.instance().equals(current.instance())
                 || before.writable()
@@ -204,6 +218,7 @@ final class DataCompleteness {
         missingPosition = "";
         relayLogIntact = false;
         barrierReached = false;
+        firstBarrier = null;
         mayHaveWritten = false;
     }
 
@@ -289,9 +304,7 @@ final class DataCompleteness {
             updateUnverified(current);
         }
         if (goal != null) {
-            String barrier =
-                    goalIsCurrent && goal.target() instanceof RoleGoal.Replica replica ? replica.barrier() : null;
-            boolean atBarrier = barrier != null && current.receiving() && covers(current.received(), barrier);
+            boolean atBarrier = reachesBarrier(current, goal, goalIsCurrent);
             confirmStart(current, goal);
             startConfirmed |= atBarrier;
             updateCaughtUp(current, goal);
@@ -303,6 +316,18 @@ final class DataCompleteness {
         mustCatchUp &= !complete;
         followedIncomplete &= !complete;
         missingPosition = complete ? "" : missingPosition;
+    }
+
+    private boolean reachesBarrier(Observation current, Goal goal, boolean goalIsCurrent) {
+        String barrier = goalIsCurrent && goal.target() instanceof RoleGoal.Replica replica ? replica.barrier() : null;
+        if (barrier == null || firstBarrier == null || firstBarrierEpoch != goal.epoch()) {
+            firstBarrier = barrier;
+            firstBarrierEpoch = goal.epoch();
+        }
+        return barrier != null
+                && firstBarrier != null
+                && current.receiving()
+                && (covers(current.received(), firstBarrier) || covers(current.received(), barrier));
     }
 
     /** A seal applies the relay log of an applier that an operator has stopped. */
