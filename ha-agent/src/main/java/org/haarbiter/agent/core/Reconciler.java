@@ -60,6 +60,9 @@ final class Reconciler {
      */
     private boolean mayBePromoted;
 
+    /** The epoch in which this agent has promoted the current process; 0 if it has not, or has repointed it since. */
+    private long promotedEpoch;
+
     private String cancelledAtPromotion = "";
 
     /** A source whose host name has moved, until the server has reconnected. */
@@ -337,6 +340,7 @@ final class Reconciler {
         state = state.reset();
         acks.reset();
         mayBePromoted = false;
+        promotedEpoch = 0;
         lastFollow = null;
         externalStops.reset();
         followsWithoutAcks = false;
@@ -439,6 +443,7 @@ final class Reconciler {
     }
 
     private void onFollowStarted(FollowRequest request, Observation server, ReplicationThreads kept) {
+        promotedEpoch = 0;
         boolean sameSource = request.source().equals(server.source());
         if (!sameSource || !kept.hasReceiver()) {
             completeness.onFollow();
@@ -707,11 +712,14 @@ final class Reconciler {
                 state = state.afterPromotionFinished(goal.epoch());
                 return null;
             }
+            // A Redis position keeps only two histories. After two fences it no longer shows that it had the target.
+            boolean reached =
+                    promotedEpoch == goal.epoch() && !capabilities.protocol().gtidBased();
+            String target = reached ? "" : primary.position();
             return lease.allows(goal.epoch(), nowNanos)
                     ? new Step.Promote(
                             goal.epoch(),
-                            new PromoteRequest(
-                                    goal.epoch(), primary.position(), goal.requiredAcks(), primary.writerId()))
+                            new PromoteRequest(goal.epoch(), target, goal.requiredAcks(), primary.writerId()))
                     : null;
         }
         if (!reflectsWritesEnabled(fullResponseNanos)) {
@@ -796,6 +804,7 @@ final class Reconciler {
             case PROMOTE -> {
                 if (!exited) {
                     promotedNanos = nowNanos;
+                    promotedEpoch = step.epoch();
                     onWritesEnabled(
                             step.epoch(), ((Step.Promote) step).request().requiredAcks(), nowNanos);
                 }

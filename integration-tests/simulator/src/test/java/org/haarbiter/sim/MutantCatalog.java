@@ -1223,6 +1223,17 @@ final class MutantCatalog {
                     List.of("|| isFromBeforeSelection(mark, group, received)", ""),
                     733_456_911,
                     1),
+            new Mutant(
+                    "a Redis candidate that was fenced twice waits for a history that it has forgotten",
+                    agent("Reconciler"),
+                    List.of("reached ? \"\" : primary.position()", "primary.position()"),
+                    735_679_664,
+                    1),
+            scenarioMutant(
+                    "a barrier of an earlier process makes a replica complete",
+                    agent("DataCompleteness"),
+                    "barrierReached = false; firstBarrier = null;",
+                    "barrierReached = false;"),
             scenarioMutant(
                     "a switch claims no loss despite a replication filter",
                     master("rules/selection/ProofBuilder"),
