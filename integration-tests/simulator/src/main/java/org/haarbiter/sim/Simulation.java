@@ -518,7 +518,8 @@ public final class Simulation {
                 server.diverged = false;
             } else if (RebuildFaults.isLeftToLeader(world, committed, member)) {
                 world.count("rebuild-left-to-leader");
-            } else if (server.diverged) {
+            } else if (server.diverged && primary.writable) {
+                // A primary that is not writable may be the one that has lost writes.
                 world.count("reprovisioned-diverged");
                 server.provision(primary);
             } else if (member.status() == MembershipStatus.OUT_OF_SYNC
