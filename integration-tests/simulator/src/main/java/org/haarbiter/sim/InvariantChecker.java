@@ -210,7 +210,14 @@ final class InvariantChecker {
             indexes.remove(indexes.size() - 1);
             states.remove(states.size() - 1);
         }
-        groups.values().forEach(history -> history.switchStartNanos = Long.MAX_VALUE);
+        groups.forEach((name, history) -> {
+            history.switchStartNanos = Long.MAX_VALUE;
+            // If no agent reveals the restore, the log uses the number of a discarded epoch again.
+            Group restored = latestState().group(name);
+            if (restored == null || restored.epoch() < history.replicatedEpoch) {
+                history.replicatedEpoch = 0;
+            }
+        });
     }
 
     /**
