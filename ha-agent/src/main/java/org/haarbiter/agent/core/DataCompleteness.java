@@ -61,12 +61,15 @@ final class DataCompleteness {
     private boolean barrierReached;
 
     /**
-     * The first barrier since the last loss; null for none. Each goal brings a later one, which a receiver that lags
+     * The first barrier for this process; null for none. Each goal brings a later one, which a receiver that lags
      * behind a busy primary would never reach.
      */
     private @Nullable String firstBarrier;
 
     private long firstBarrierEpoch;
+
+    /** The leader may not see a second loss, so a barrier may predate it, and must not be kept. */
+    private boolean lostSinceRestart;
 
     private boolean sourceChecked;
 
@@ -169,7 +172,7 @@ final class DataCompleteness {
      */
     boolean detectLoss(Observation before, Observation current) {
         boolean lost = compareReceived(before, current);
-        firstBarrier = lost ? null : firstBarrier;
+        lostSinceRestart |= lost;
         return lost;
     }
 
@@ -219,6 +222,7 @@ final class DataCompleteness {
         relayLogIntact = false;
         barrierReached = false;
         firstBarrier = null;
+        lostSinceRestart = false;
         mayHaveWritten = false;
     }
 
@@ -320,7 +324,7 @@ final class DataCompleteness {
 
     private boolean reachesBarrier(Observation current, Goal goal, boolean goalIsCurrent) {
         String barrier = goalIsCurrent && goal.target() instanceof RoleGoal.Replica replica ? replica.barrier() : null;
-        if (barrier == null || firstBarrier == null || firstBarrierEpoch != goal.epoch()) {
+        if (barrier == null || firstBarrier == null || lostSinceRestart || firstBarrierEpoch != goal.epoch()) {
             firstBarrier = barrier;
             firstBarrierEpoch = goal.epoch();
         }

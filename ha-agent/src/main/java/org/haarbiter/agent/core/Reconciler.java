@@ -60,7 +60,7 @@ final class Reconciler {
      */
     private boolean mayBePromoted;
 
-    /** The epoch in which this agent has promoted the current process; 0 if it has not, or has repointed it since. */
+    /** The epoch in which this agent has promoted the current process; 0 if it has not, or it has replicated since. */
     private long promotedEpoch;
 
     private String cancelledAtPromotion = "";
@@ -294,6 +294,9 @@ final class Reconciler {
         }
         boolean writable = goal != null && state.writableEpoch() > 0 && state.writableEpoch() == goal.epoch();
         state = state.afterProbe(current, requestedNanos);
+        if (current.receiving() && requestedNanos > promotedNanos) {
+            promotedEpoch = 0;
+        }
         // A promotion that has passed its lease check may still enable writes after the fence.
         if (step != null
                 && conclusive
