@@ -172,7 +172,8 @@ final class DataCompleteness {
      */
     boolean detectLoss(Observation before, Observation current) {
         boolean lost = compareReceived(before, current);
-        lostSinceRestart |= lost;
+        // A loss is not detected on a writable server.
+        lostSinceRestart |= lost || before.writable() || current.writable();
         return lost;
     }
 

@@ -229,7 +229,10 @@ final class GroupTracker {
                             .add(arrivedNanos - previous.arrivedNanos(), arrivedNanos);
                 }
                 ReceivedReport next = ReceivedReport.next(previous, memberReport, arrivedNanos, probedNanos);
-                next = highWaterMarks.check(group, next, group == null ? null : reports.get(group.primary()));
+                next = highWaterMarks.check(
+                        group,
+                        sameSession ? next : next.fromNewAgent(),
+                        group == null ? null : reports.get(group.primary()));
                 storeReport(next);
                 if (previous == null
                         || !sameSession

@@ -36,6 +36,12 @@ public final class ClockStartTimes {
         return new ClockStartTimes(updated);
     }
 
+    ClockStartTimes restart(MemberClock clock, long nowNanos) {
+        long[] updated = startNanos.clone();
+        updated[clock.ordinal()] = nowNanos;
+        return new ClockStartTimes(updated);
+    }
+
     @Override
     public boolean equals(@Nullable Object other) {
         return other instanceof ClockStartTimes times && Arrays.equals(startNanos, times.startNanos);

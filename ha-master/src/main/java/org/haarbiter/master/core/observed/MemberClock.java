@@ -30,7 +30,10 @@ public enum MemberClock {
     PURGED((previous, next) ->
             keepIf(samePosition(previous, next, report -> report.data().purged()))),
 
-    /** Since the state, the process or the data's completeness last changed, or an incomplete member lost more data. */
+    /**
+     * Since the state, the process or the data's completeness last changed, or an incomplete member lost more data or
+     * got a new agent.
+     */
     DATA((previous, next) -> keepIf(sameState(previous, next) && sameCompleteness(previous, next))),
 
     /** Since a rebuild was last reported as running, or as just ended. */

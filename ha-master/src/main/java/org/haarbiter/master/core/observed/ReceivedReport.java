@@ -145,6 +145,13 @@ public record ReceivedReport(
         return next.withClocksAfter(previous == null ? next : previous);
     }
 
+    /** This report as a new agent's first. An incomplete member may have lost more than its position shows. */
+    public ReceivedReport fromNewAgent() {
+        ClockStartTimes updated =
+                report.data().historyComplete() ? clocks : clocks.restart(MemberClock.DATA, arrivedNanos);
+        return new ReceivedReport(report, received, applied, purged, updated, arrivedNanos, probedNanos, data, backlog);
+    }
+
     private ReceivedReport withClocksAfter(ReceivedReport previous) {
         ClockStartTimes updated = previous.clocks.after(previous, this);
         return new ReceivedReport(report, received, applied, purged, updated, arrivedNanos, probedNanos, data, backlog);
