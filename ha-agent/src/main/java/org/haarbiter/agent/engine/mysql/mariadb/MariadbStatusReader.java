@@ -54,14 +54,15 @@ final class MariadbStatusReader implements StatusReader {
     /**
      * A superset of {@link #COUNTERS}, in the same order, for about 1 ms more of the server's time. With {@code WHERE},
      * the server also computes {@code Acl_column_grants}. That needs {@code LOCK_grant}, which a {@code CREATE USER} or
-     * {@code GRANT} holds while it waits for an ack. Only the first statement needs the sum over all sessions.
+     * {@code GRANT} holds while it waits for an ack. {@code GLOBAL} sums over all sessions, so it is used only where a
+     * session has a value of its own.
      */
     private static final List<String> COUNTERS_BY_PATTERN = List.of(
             "SHOW GLOBAL STATUS LIKE 'Binlog%'",
             "SHOW STATUS LIKE '%connect%'",
             "SHOW STATUS LIKE 'Rpl_semi_sync%'",
             "SHOW STATUS LIKE 'Slave_received_heartbeats'",
-            "SHOW STATUS LIKE 'Uptime%'");
+            "SHOW GLOBAL STATUS LIKE 'Uptime%'");
 
     private final SemiSyncDriftDetector driftDetector;
     private final MariadbWaitingCommits waitingCommits;
