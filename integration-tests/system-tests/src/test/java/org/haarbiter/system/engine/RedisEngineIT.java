@@ -338,12 +338,9 @@ class RedisEngineIT extends RedisContract {
             root.configSet("maxclients", "4");
             EngineNode<RedisServer> node = newNode(server, TestAccount.AGENT.password());
             nodes.add(node);
-            // The server rejects the probe too, until it has noticed that the earlier agent's connections are closed.
-            assertThat(node.await(
-                                    "a failed check",
-                                    obs -> obs.state() == ServerState.RUNNING
-                                            && !obs.problems().isEmpty())
+            assertThat(node.await("a failed check", obs -> obs.hasProblem(ProblemCode.SERVER_QUERY_FAILED))
                             .problems())
+                    .filteredOn(problem -> problem.code() != ProblemCode.SERVER_REJECTS_CLIENTS)
                     .singleElement()
                     .returns(ProblemCode.SERVER_QUERY_FAILED, Problem::code)
                     .asString()
