@@ -1229,6 +1229,12 @@ final class MutantCatalog {
                     List.of("reached ? \"\" : primary.position()", "primary.position()"),
                     735_679_664,
                     1),
+            new Mutant(
+                    "a bounded group's restarted replica is promoted although a former primary has newer data",
+                    master("rules/selection/FullRestartRecovery"),
+                    List.of("if (outOfSync != null)", "if (false)"),
+                    38_903_388,
+                    1),
             scenarioMutant(
                     "a barrier of an earlier process makes a replica complete",
                     agent("DataCompleteness"),

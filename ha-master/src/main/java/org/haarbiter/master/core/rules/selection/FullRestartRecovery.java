@@ -11,6 +11,7 @@ import org.haarbiter.master.core.rules.verdict.Verdict;
 import org.haarbiter.master.core.rules.verdict.Verdict.Block;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.policy.Durability;
 import org.haarbiter.master.core.state.policy.Policy;
@@ -110,6 +111,15 @@ final class FullRestartRecovery {
                             group.primary() + " restarted with no data, and it is unknown whether "
                                     + best.report().member() + ", which was restarted, has all data of "
                                     + survivor.report().member(),
+                            RecoveryAdvice.manualRecovery(snapshot));
+                }
+                String outOfSync = outOfSyncMemberAhead(snapshot, best);
+                if (outOfSync != null) {
+                    return new Block(
+                            group.primary() + " restarted with no data, "
+                                    + best.report().member()
+                                    + " was restarted too, and " + outOfSync
+                                    + ", which is out of sync, has a higher replication offset",
                             RecoveryAdvice.manualRecovery(snapshot));
                 }
                 ReceivedReport ahead = aheadOfLaggingCandidate(snapshot, best, nonEmpty);
@@ -223,6 +233,30 @@ final class FullRestartRecovery {
                 .filter(other -> !restarted.received().covers(other.received()))
                 .findFirst()
                 .orElse(null);
+    }
+
+    /**
+     * With bounded durability, an out-of-sync member with a higher offset than a restarted candidate whose loss may
+     * exceed the limit; otherwise null. A former primary may have the only copy of the later writes.
+     */
+    private static @Nullable String outOfSyncMemberAhead(GroupSnapshot snapshot, ReceivedReport candidate) {
+        Group group = snapshot.adopted();
+        long lostMillis = candidate.report().data().lostMillis();
+        if (group.durability() != Durability.BOUNDED
+                || candidate.data().isComplete()
+                || (lostMillis >= 0 && isWithinLimit(group.policy(), lostMillis))) {
+            return null;
+        }
+        for (Member member : group.members().values()) {
+            ReceivedReport other = snapshot.reportOf(member.name());
+            if (member.status() == MembershipStatus.OUT_OF_SYNC
+                    && other != null
+                    && !other.report().data().empty()
+                    && other.received().transactions() > candidate.received().transactions()) {
+                return member.name();
+            }
+        }
+        return null;
     }
 
     /**
