@@ -1,12 +1,16 @@
 package org.haarbiter.master.core.rules.selection;
 
+import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.HighWaterMarks;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.verdict.Remedy;
 import org.haarbiter.master.core.rules.verdict.Verdict;
 import org.haarbiter.master.core.rules.verdict.Verdict.Block;
 import org.haarbiter.master.core.state.Group;
@@ -120,7 +124,9 @@ final class FullRestartRecovery {
                                     + best.report().member()
                                     + " was restarted too, and " + outOfSync
                                     + ", which is out of sync, has a higher replication offset",
-                            RecoveryAdvice.manualRecovery(snapshot));
+                            snapshot.isInState(ServerState.RUNNING, outOfSync)
+                                    ? RecoveryAdvice.acceptDataLoss(snapshot, outOfSync)
+                                    : new Remedy("Bring " + outOfSync + " back, or remove it.", ""));
                 }
                 ReceivedReport ahead = aheadOfLaggingCandidate(snapshot, best, nonEmpty);
                 if (ahead != null) {
@@ -247,16 +253,22 @@ final class FullRestartRecovery {
                 || (lostMillis >= 0 && isWithinLimit(group.policy(), lostMillis))) {
             return null;
         }
-        for (Member member : group.members().values()) {
-            ReceivedReport other = snapshot.reportOf(member.name());
-            if (member.status() == MembershipStatus.OUT_OF_SYNC
-                    && other != null
-                    && !other.report().data().empty()
-                    && other.received().transactions() > candidate.received().transactions()) {
-                return member.name();
-            }
-        }
-        return null;
+        return group.members().values().stream()
+                .filter(member -> member.status() == MembershipStatus.OUT_OF_SYNC && member.addition() == null)
+                .map(member -> snapshot.reportOf(member.name()))
+                .filter(Objects::nonNull)
+                .filter(other -> !other.report().data().empty() && offset(other) > offset(candidate))
+                .max(Comparator.comparingLong(FullRestartRecovery::offset))
+                .map(other -> other.report().member())
+                .orElse(null);
+    }
+
+    /** The replication offset of a member's data. A restart may reset the one that the server shows. */
+    private static long offset(ReceivedReport member) {
+        long shown = member.received().transactions();
+        return member.report().data().prior().rolledBack()
+                ? shown
+                : Math.max(shown, member.comparablePosition().transactions());
     }
 
     /**
@@ -269,11 +281,8 @@ final class FullRestartRecovery {
         if (!candidate.data().isComplete() || keptRunning(snapshot, candidate)) {
             return null;
         }
-        long offset = candidate.received().transactions();
         return replicas.stream()
-                .filter(other -> other.received().transactions() > offset
-                        || (!other.report().data().prior().rolledBack()
-                                && other.comparablePosition().transactions() > offset))
+                .filter(other -> offset(other) > candidate.received().transactions())
                 .findFirst()
                 .orElse(null);
     }
