@@ -450,7 +450,8 @@ abstract class MariadbContract extends SqlContract {
 
         primary.await("a stall", obs -> obs.fullResponse() && obs.waitingMillis() > 1_000);
 
-        assertThat(statement).isNotDone();
+        // The agent may have disconnected its client.
+        assertThat(statement.isDone() && !statement.isCompletedExceptionally()).isFalse();
     }
 
     /** Otherwise the cancelled commit would skip the wait, also for new clients' commits that join its group. */
