@@ -836,9 +836,10 @@ abstract class EngineContract<S extends DatabaseServer> {
                         } catch (EngineException e) {
                             System.out.println("the server is unavailable while " + stage + ": " + e.getMessage());
                         }
+                        // MySQL's clone ends with a restart.
                         assertThatThrownBy(() -> oldPrimary.engine.follow(
                                         new FollowRequest(primary.server.address(), false), EngineNode.TIMEOUT))
-                                .hasMessageContaining("rebuild");
+                                .hasMessageFindingMatch("rebuild|the server has exited");
                     },
                     REBUILD_TIMEOUT);
             printDuration("rebuild", start, System.nanoTime());
