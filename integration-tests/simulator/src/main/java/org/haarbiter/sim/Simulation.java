@@ -500,8 +500,11 @@ public final class Simulation {
                 continue;
             }
             if (member == null) {
-                // A removed member is not rebuilt, and can rejoin only if its data is consistent with the primary's.
-                if (committed.history().membership().removed().contains(server.name)) {
+                // A removed member can rejoin with a copy of the primary's data. If its GTIDs were reused, the masters
+                // trust only their own copy.
+                if (committed.history().membership().removed().contains(server.name)
+                        && (committed.reusedBeyond(server.name) == null
+                                || !world.explainJoin(group).startsWith(server.name + " has errant transactions "))) {
                     if (world.random.percent(10)) {
                         world.count("reprovisioned-removed");
                         server.provision(primary);
