@@ -129,7 +129,8 @@ public final class SyncSetRule {
                         >= snapshot.heartbeatTimeoutNanos(group.primary())) {
             return null;
         }
-        boolean preferredWorks = working.stream().anyMatch(replica -> isPreferred(replica) && !isLinkUnstable(replica));
+        boolean preferredWorks = working.stream()
+                .anyMatch(replica -> isPreferred(replica) && !isCutOff(replica) && !isLinkUnstable(replica));
         List<Member> local = group.syncReplicas().stream()
                 .filter(replica -> !isPreferred(replica))
                 .toList();
