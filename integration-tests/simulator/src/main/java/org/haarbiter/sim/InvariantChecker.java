@@ -441,7 +441,9 @@ final class InvariantChecker {
         }
         SimGroup servers = simGroup(group);
         List<SimServer> holders = servers.servers.stream()
-                .filter(server -> !server.name.equals(group.primary()) && server.hasReceived(write.transaction))
+                .filter(server -> !server.name.equals(group.primary()))
+                // A replica also acknowledges a transaction that it skips because it has another with that GTID.
+                .filter(server -> server.hasReceived(write.transaction) || server.hasSkipped(write.transaction))
                 .filter(server -> (server.followEpoch < group.epoch()
                                 && counted.stream()
                                         .noneMatch(member -> member.name().equals(server.name)))

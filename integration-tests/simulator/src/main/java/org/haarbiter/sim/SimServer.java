@@ -108,6 +108,8 @@ final class SimServer extends SimProcess {
     /** The transactions that a source has ever sent to this server, including those that it has lost since. */
     private final Set<Long> everReceived = new HashSet<>();
 
+    private final Set<Long> everSkipped = new HashSet<>();
+
     /** The stored transactions whose GTID was issued more than once, by GTID. A GTID alone does not identify them. */
     private final TreeMap<Long, Long> reused = new TreeMap<>();
 
@@ -430,6 +432,19 @@ final class SimServer extends SimProcess {
     /** True if the server has the transaction, or had received it before it lost data. */
     boolean hasReceived(long transaction) {
         return contains(transaction) || everReceived.contains(transaction);
+    }
+
+    /** True if a source has left the transaction out, because this server had another one with the same GTID. */
+    boolean hasSkipped(long transaction) {
+        return everSkipped.contains(transaction);
+    }
+
+    /** True if a source does not send the transaction to this server. Records it for {@link #hasSkipped}. */
+    private boolean skips(long transaction) {
+        if (hasGtid(transaction) && !contains(transaction)) {
+            everSkipped.add(transaction);
+        }
+        return hasGtid(transaction);
     }
 
     /** A transaction that this server has and {@code other} is missing; 0 if there is none. */
@@ -923,7 +938,7 @@ final class SimServer extends SimProcess {
                 replica.name,
                 connection.toReplica,
                 () -> replica.deliver(replicaIncarnation, () -> replica.onAttached(connection, replicaAttempt)));
-        while (connection.sentIndex < log.size() && replica.hasGtid(log.get(connection.sentIndex))) {
+        while (connection.sentIndex < log.size() && replica.skips(log.get(connection.sentIndex))) {
             connection.sentIndex++;
         }
         dumps.add(connection);
@@ -1005,6 +1020,8 @@ final class SimServer extends SimProcess {
             previousHistory = history;
             previousHistoryEnd = log.size();
             history = connection.history;
+            // Its own replicas reconnect, and so learn the new replication ID too.
+            disconnectReplicas();
         }
     }
 
@@ -1024,7 +1041,7 @@ final class SimServer extends SimProcess {
             long transaction = log.get(to.sentIndex);
             int index = ++to.sentIndex;
             // A MySQL replica also skips what has its own server ID.
-            if (isMysql() && (to.replica.hasGtid(transaction) || origin(transaction) == to.replica.number)) {
+            if (isMysql() && (to.replica.skips(transaction) || origin(transaction) == to.replica.number)) {
                 continue;
             }
             network.sendOnStream(
