@@ -503,13 +503,12 @@ public final class Simulation {
                 // A removed member can rejoin with a copy of the primary's data. If its GTIDs were reused, the masters
                 // trust only their own copy.
                 if (committed.history().membership().removed().contains(server.name)
-                        && (committed.reusedBeyond(server.name) == null
-                                || !world.explainJoin(group).startsWith(server.name + " has errant transactions "))) {
+                        && (committed.reusedBeyond(server.name) == null || !isReportedErrant(world, server))) {
                     if (world.random.percent(10)) {
                         world.count("reprovisioned-removed");
                         server.provision(primary);
                     }
-                } else if (world.explainJoin(group).startsWith(server.name + " has errant transactions ")) {
+                } else if (isReportedErrant(world, server)) {
                     world.count("rebuilt-non-member");
                     world.command(new AdminCommand.Rebuild(
                             group.name, server.name, null, 0, "operator", "its data can be discarded"));
@@ -531,12 +530,16 @@ public final class Simulation {
                             || server.rebuilding
                             // Commits that wait for an ack are not in the primary's position, so they look errant on
                             // this server, which may be the only one that could acknowledge them.
-                            || world.explainJoin(group).startsWith(server.name + " has errant transactions ")
+                            || isReportedErrant(world, server)
                             || world.explainJoin(group).startsWith(server.name + " is missing transactions "))) {
                 world.command(
                         new AdminCommand.Rebuild(group.name, server.name, null, 0, "operator", "errant transactions"));
             }
         }
+    }
+
+    private static boolean isReportedErrant(World world, SimServer server) {
+        return world.explainJoin(server.group).startsWith(server.name + " has errant transactions ");
     }
 
     /**
