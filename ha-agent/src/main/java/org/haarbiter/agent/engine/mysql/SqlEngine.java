@@ -249,6 +249,11 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
         return false;
     }
 
+    /** True if a receiver's first connection uses the ack setting from the time at which the receiver started. */
+    protected boolean readsAckSettingBeforeConnecting() {
+        return false;
+    }
+
     /** Closes the resources of the specific engine. */
     protected void onClose() {}
 
@@ -303,9 +308,8 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
         if (result == null) {
             throw new EngineException("the server has not completed " + setAcksSql(false));
         }
-        // MariaDB reads the setting for its first connection when the receiver starts.
         return observer.updateReplication(result).receiver() != ReplicaStatus.ReceiverState.CONNECTING
-                || local.dialect() != SqlDialect.MARIADB;
+                || !readsAckSettingBeforeConnecting();
     }
 
     private boolean areAcksEnabled() {

@@ -99,6 +99,11 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
+    protected boolean readsAckSettingBeforeConnecting() {
+        return true;
+    }
+
+    @Override
     protected void onClose() {
         if (backupServer != null) {
             backupServer.close();
