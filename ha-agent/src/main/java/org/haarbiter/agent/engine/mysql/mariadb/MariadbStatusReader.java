@@ -43,7 +43,7 @@ final class MariadbStatusReader implements StatusReader {
     private static final String WAITING_SESSIONS_COLUMN = " /*M!110500 , (SELECT COUNT(*) FROM"
             + " information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%') AS WAITING */";
 
-    private static final List<String> COUNTERS = List.of("SHOW GLOBAL STATUS WHERE Variable_name IN"
+    static final List<String> COUNTERS = List.of("SHOW GLOBAL STATUS WHERE Variable_name IN"
             + " ('Rpl_semi_sync_master_status',"
             + "'Rpl_semi_sync_master_clients','Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_master_yes_tx',"
             + "'Rpl_semi_sync_master_no_times','" + MariadbQueries.UNACKED_COMMITS_COUNTER
@@ -57,7 +57,7 @@ final class MariadbStatusReader implements StatusReader {
      * {@code GRANT} holds while it waits for an ack. {@code GLOBAL} sums over all sessions, so it is used only where a
      * session has a value of its own.
      */
-    private static final List<String> COUNTERS_BY_PATTERN = List.of(
+    static final List<String> COUNTERS_BY_PATTERN = List.of(
             "SHOW GLOBAL STATUS LIKE 'Binlog%'",
             "SHOW STATUS LIKE '%connect%'",
             "SHOW STATUS LIKE 'Rpl_semi_sync%'",
