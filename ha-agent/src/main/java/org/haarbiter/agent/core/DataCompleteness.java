@@ -46,10 +46,10 @@ final class DataCompleteness {
     private boolean relayLogIntact;
 
     /**
-     * True if the server has had a role other than replica since the restart. Its own earlier writes may then be
-     * missing.
+     * True if an intact relay log says nothing about this process's data: the server has had a role other than replica,
+     * so its own earlier writes may be missing, or its data has been proved complete since the restart.
      */
-    private boolean mayHaveWritten;
+    private boolean ignoresRelayLog;
 
     /**
      * The received position when the relay log came into doubt; empty once that is applied. A server does not fetch
@@ -224,7 +224,7 @@ final class DataCompleteness {
         barrierReached = false;
         firstBarrier = null;
         lostSinceRestart = false;
-        mayHaveWritten = false;
+        ignoresRelayLog = false;
     }
 
     /**
@@ -256,8 +256,15 @@ final class DataCompleteness {
     /** Records that the masters made the server writable, which implies that they verified its data. */
     void onWritesEnabled() {
         startConfirmed = true;
+        onProvedComplete();
+    }
+
+    /** The proof is independent of the relay log that survived the restart, so that log can no longer revoke it. */
+    private void onProvedComplete() {
         complete = true;
         missingPosition = "";
+        relayLogIntact = false;
+        ignoresRelayLog = true;
     }
 
     /** Records that the masters do not know this member yet. They may adopt it before the next probe. */
@@ -316,7 +323,9 @@ final class DataCompleteness {
             updateRelayLogIntact(current, goal);
             barrierReached |= atBarrier && canApply(current);
         }
-        complete |= barrierReached && unverifiedPosition.isEmpty() && canApply(current);
+        if (barrierReached && unverifiedPosition.isEmpty() && canApply(current)) {
+            onProvedComplete();
+        }
         barrierReached &= !complete;
         mustCatchUp &= !complete;
         followedIncomplete &= !complete;
@@ -409,8 +418,8 @@ final class DataCompleteness {
         if (capabilities.historySurvivesRestart() || capabilities.protocol().resyncsAutomatically()) {
             return;
         }
-        mayHaveWritten |= goal.role() != TargetRole.REPLICA && goal.role() != TargetRole.SEALED;
-        boolean intact = current.data().lostMillis() == 0 && !mayHaveWritten && !mustCatchUp;
+        ignoresRelayLog |= goal.role() != TargetRole.REPLICA && goal.role() != TargetRole.SEALED;
+        boolean intact = current.data().lostMillis() == 0 && !ignoresRelayLog && !mustCatchUp;
         if (intact != relayLogIntact) {
             complete = intact;
             relayLogIntact = intact;
