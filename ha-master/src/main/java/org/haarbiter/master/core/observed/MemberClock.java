@@ -86,10 +86,10 @@ public enum MemberClock {
                     && same(previous, next, report -> report.agentStatus().acksDisabled()))),
 
     /** Since the server last began to receive without acks. */
-    ASYNC_START((previous, next) -> keepIf(receivesWithoutAcks(previous) || !receivesWithoutAcks(next))),
+    ASYNC_START((previous, next) -> keepIf(previous.receivesWithoutAcks() || !next.receivesWithoutAcks())),
 
     /** Since the server was last reported to receive without acks. */
-    ASYNC_SEEN((previous, next) -> keepIf(!receivesWithoutAcks(next))),
+    ASYNC_SEEN((previous, next) -> keepIf(!next.receivesWithoutAcks())),
 
     /** Since the agent's accepted term last changed. */
     TERM((previous, next) -> keepIf(same(previous, next, MemberReport::acceptedTerm))),
@@ -137,10 +137,6 @@ public enum MemberClock {
     private static boolean samePosition(
             ReceivedReport previous, ReceivedReport next, Function<MemberReport, Object> position) {
         return previous.report().protocol() == next.report().protocol() && same(previous, next, position);
-    }
-
-    private static boolean receivesWithoutAcks(ReceivedReport member) {
-        return member.report().agentStatus().acksDisabled() && member.report().receiving();
     }
 
     private static boolean sameProcess(ReceivedReport previous, ReceivedReport next) {

@@ -273,6 +273,11 @@ public record ReceivedReport(
         return group.protocol().refetchesOwnWritesWithAcks() ? null : missingOwnWrites(source, group);
     }
 
+    /** True if the member replicates, and its agent has turned its acks off. */
+    public boolean receivesWithoutAcks() {
+        return report.agentStatus().acksDisabled() && report.receiving();
+    }
+
     /** True if the member has lost writes of its own, which its engine fetches again only while it sends acks. */
     public boolean needsAcksToRefetch(@Nullable ReceivedReport source, Group group) {
         return group.protocol().refetchesOwnWritesWithAcks() && missingOwnWrites(source, group) != null;

@@ -194,14 +194,11 @@ public final class UnmanagedAcksRule {
      * have taken its place. A record of such a client in the log must not end meanwhile.
      */
     private static boolean hasStoppedAcks(GroupSnapshot snapshot, ReceivedReport replica, ReceivedReport primary) {
-        boolean onlyMembers = primary.report().ackStatus().replicas().connections().stream()
-                .allMatch(connection -> snapshot.reports().values().stream()
-                        .anyMatch(member -> member.report().serverId().equals(connection.serverId())));
-        if (!replica.report().agentStatus().acksDisabled() || !replica.report().receiving()) {
+        if (!replica.receivesWithoutAcks()) {
             // It may have been sealed since the primary last listed a change of its clients.
             String name = replica.report().member();
-            return !onlyMembers
-                    && snapshot.adopted().member(name).ackRole() == AckRole.LEAVING
+            return snapshot.adopted().member(name).ackRole() == AckRole.LEAVING
+                    && hasOutsideClient(snapshot, primary)
                     && replica.sinceNanos(MemberClock.ASYNC_START) < primary.sinceNanos(MemberClock.SYNC_REPLICAS)
                     && replica.sinceNanos(MemberClock.ASYNC_SEEN)
                             > Math.max(
@@ -211,8 +208,15 @@ public final class UnmanagedAcksRule {
         long stoppedNanos = replica.sinceNanos(MemberClock.ACK_ROLE);
         return !snapshot.adopted().primaryTerm().unmanagedAcks().isEmpty()
                 || primary.probedNanos() >= stoppedNanos + SETTLE_NANOS
-                || (!onlyMembers
+                || (hasOutsideClient(snapshot, primary)
                         && primary.probedNanos() > Math.max(stoppedNanos, replica.sinceNanos(MemberClock.SOURCE)));
+    }
+
+    /** True if the primary lists a replication client that no member has reported as its server. */
+    private static boolean hasOutsideClient(GroupSnapshot snapshot, ReceivedReport primary) {
+        return primary.report().ackStatus().replicas().connections().stream()
+                .anyMatch(connection -> snapshot.reports().values().stream()
+                        .noneMatch(member -> member.report().serverId().equals(connection.serverId())));
     }
 
     /**
