@@ -782,7 +782,7 @@ final class MutantCatalog {
             scenarioMutant(
                     "a leaving replica hides a listed outside client for a second",
                     master("rules/acks/UnmanagedAcksRule"),
-                    "|| (!onlyMembers",
+                    "|| (hasOutsideClient(snapshot, primary)",
                     "|| (false"),
             scenarioMutant(
                     "an exited server is reported with the acks that a step may have lowered",
@@ -1097,6 +1097,16 @@ final class MutantCatalog {
                     "&& !isLinkUnstable(replica)",
                     ""),
             scenarioMutant(
+                    "a stand-in leaves although the remote replica is cut off",
+                    master("rules/membership/SyncSetRule"),
+                    "isPreferred(replica) && !isCutOff(replica)",
+                    "isPreferred(replica)"),
+            scenarioMutant(
+                    "a restarted MariaDB replica has an incomplete history after a promotion or a fence",
+                    agent("DataCompleteness"),
+                    "relayLogIntact = false;\n        ignoresRelayLog = true;",
+                    ""),
+            scenarioMutant(
                     "a replica with a full disk stays a sync replica",
                     master("rules/membership/SyncSetRule"),
                     "snapshot.isInState(ServerState.BLOCKED, replica.name())",
@@ -1214,7 +1224,7 @@ final class MutantCatalog {
             new Mutant(
                     "a sealed replica that had stopped its acks hides a semi-sync client outside the group",
                     master("rules/acks/UnmanagedAcksRule"),
-                    List.of("return !onlyMembers", "return false && !onlyMembers"),
+                    List.of("&& hasOutsideClient(snapshot, primary)", "&& false"),
                     633_456_790,
                     1),
             new Mutant(
