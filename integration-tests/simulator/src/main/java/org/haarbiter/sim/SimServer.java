@@ -434,14 +434,14 @@ final class SimServer extends SimProcess {
         return contains(transaction) || everReceived.contains(transaction);
     }
 
-    /** True if a source has left the transaction out, because this server had another one with the same GTID. */
+    /** True if a semi-sync connection has left the transaction out, because this server had another with its GTID. */
     boolean hasSkipped(long transaction) {
         return everSkipped.contains(transaction);
     }
 
     /** True if a source does not send the transaction to this server. Records it for {@link #hasSkipped}. */
-    private boolean skips(long transaction) {
-        if (hasGtid(transaction) && !contains(transaction)) {
+    private boolean skips(BinlogDump connection, long transaction) {
+        if (connection.semiSync && hasGtid(transaction) && !contains(transaction)) {
             everSkipped.add(transaction);
         }
         return hasGtid(transaction);
@@ -938,7 +938,7 @@ final class SimServer extends SimProcess {
                 replica.name,
                 connection.toReplica,
                 () -> replica.deliver(replicaIncarnation, () -> replica.onAttached(connection, replicaAttempt)));
-        while (connection.sentIndex < log.size() && replica.skips(log.get(connection.sentIndex))) {
+        while (connection.sentIndex < log.size() && replica.skips(connection, log.get(connection.sentIndex))) {
             connection.sentIndex++;
         }
         dumps.add(connection);
@@ -1041,7 +1041,7 @@ final class SimServer extends SimProcess {
             long transaction = log.get(to.sentIndex);
             int index = ++to.sentIndex;
             // A MySQL replica also skips what has its own server ID.
-            if (isMysql() && (to.replica.skips(transaction) || origin(transaction) == to.replica.number)) {
+            if (isMysql() && (to.replica.skips(to, transaction) || origin(transaction) == to.replica.number)) {
                 continue;
             }
             network.sendOnStream(
