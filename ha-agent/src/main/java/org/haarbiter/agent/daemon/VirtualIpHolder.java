@@ -53,6 +53,7 @@ final class VirtualIpHolder {
     private volatile boolean held;
     private volatile @Nullable Problem blocker;
     private volatile @Nullable Problem failure;
+    private volatile @Nullable Problem conflict;
     private volatile SwitchoverRequest request = SwitchoverRequest.NONE;
 
     // Confined to the thread.
@@ -182,7 +183,8 @@ final class VirtualIpHolder {
     /** Adds the problem of the addresses, if any. A member that could not serve their clients is not promoted. */
     void addProblems(List<Problem> blockers, List<Problem> problems) {
         Problem lasting = blocker;
-        Problem latest = failure;
+        Problem failed = failure;
+        Problem latest = failed != null ? failed : conflict;
         if (lasting != null) {
             blockers.add(lasting);
         } else if (latest != null) {
@@ -192,6 +194,8 @@ final class VirtualIpHolder {
 
     private void run() {
         try (ConnectionReset connections = openConnectionReset(settings);
+                VirtualIpConflictMonitor conflicts =
+                        new VirtualIpConflictMonitor(ips, settings.timing().leaseMillis());
                 announcer) {
             long checkNanos = Ticker.SYSTEM.nanos();
             long blockedSinceNanos = 0;
@@ -204,6 +208,7 @@ final class VirtualIpHolder {
                     request = blocker != null && now - blockedSinceNanos >= SWITCHOVER_DELAY_NANOS
                             ? requestWhileBlocked()
                             : SwitchoverRequest.NONE;
+                    conflict = logIfNew(conflict, conflicts.check(ips, held && blocker == null, now));
                     checkNanos = Ticker.SYSTEM.nanos() + CHECK_INTERVAL_NANOS;
                 }
                 Input current = input;

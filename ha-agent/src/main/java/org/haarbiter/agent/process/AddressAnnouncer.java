@@ -12,18 +12,18 @@ import java.nio.ByteOrder;
  * notice a move. Needs CAP_NET_RAW. Not thread-safe.
  */
 public final class AddressAnnouncer implements AutoCloseable {
-    private static final short AF_PACKET = 17;
+    static final short AF_PACKET = 17;
     private static final int EAFNOSUPPORT = 97;
     private static final short ETH_P_IP = 0x0800;
-    private static final short ETH_P_ARP = 0x0806;
+    static final short ETH_P_ARP = 0x0806;
     private static final short ETH_P_IPV6 = (short) 0x86dd;
     private static final int SOCKADDR_LL_BYTES = 20;
     private static final byte[] BROADCAST_MAC = {-1, -1, -1, -1, -1, -1};
     private static final byte[] ALL_NODES_MAC = {0x33, 0x33, 0, 0, 0, 1};
     private static final int IPV6_HEADER_BYTES = 40;
     private static final short ADVERTISEMENT_BYTES = 32;
-    private static final byte ICMPV6 = 58;
-    private static final byte NEIGHBOUR_ADVERTISEMENT = (byte) 136;
+    static final byte ICMPV6 = 58;
+    static final byte NEIGHBOUR_ADVERTISEMENT = (byte) 136;
     private static final int OVERRIDE_FLAG = 0x2000_0000;
 
     /** Stays open, because closing a packet socket takes about 15 ms. */
@@ -49,33 +49,47 @@ public final class AddressAnnouncer implements AutoCloseable {
     public void announce(VirtualIp ip) throws IOException {
         open();
         byte[] address = ip.address().getAddress();
-        boolean ipv6 = address.length > 4;
-        byte[] packet = ipv6 ? neighbourAdvertisement(address, ip.mac()) : gratuitousArp(address, ip.mac());
-        try (Memory payload = new Memory(packet.length);
-                Memory target = new Memory(SOCKADDR_LL_BYTES)) {
-            payload.write(0, packet, 0, packet.length);
-            ByteBuffer link = target.getByteBuffer(0, SOCKADDR_LL_BYTES);
-            link.order(ByteOrder.nativeOrder()).putShort(AF_PACKET);
-            link.order(ByteOrder.BIG_ENDIAN).putShort(ipv6 ? ETH_P_IPV6 : ETH_P_ARP);
-            link.order(ByteOrder.nativeOrder()).putInt(ip.interfaceIndex());
-            link.putShort((short) 0).put((byte) 0).put((byte) BROADCAST_MAC.length);
-            link.put(ipv6 ? ALL_NODES_MAC : BROADCAST_MAC).putShort((short) 0);
-            LibC.sendto(fd, payload, packet.length, 0, target, SOCKADDR_LL_BYTES);
+        try {
+            if (address.length > 4) {
+                send(fd, ip, neighbourAdvertisement(address, ip.mac()), ETH_P_IPV6, ALL_NODES_MAC);
+            } else {
+                sendArp(fd, ip, address);
+            }
         } catch (LastErrorException e) {
             throw new IOException("cannot announce the virtual IP " + ip + ": " + LibC.describe(e), e);
         }
     }
 
-    /** An ARP request over Ethernet whose sender and target are both the address. */
-    private static byte[] gratuitousArp(byte[] address, byte[] mac) {
+    private static void send(int socket, VirtualIp ip, byte[] packet, short protocol, byte[] destination) {
+        try (Memory payload = new Memory(packet.length);
+                Memory target = new Memory(SOCKADDR_LL_BYTES)) {
+            payload.write(0, packet, 0, packet.length);
+            ByteBuffer link = target.getByteBuffer(0, SOCKADDR_LL_BYTES);
+            link.order(ByteOrder.nativeOrder()).putShort(AF_PACKET);
+            link.order(ByteOrder.BIG_ENDIAN).putShort(protocol);
+            link.order(ByteOrder.nativeOrder()).putInt(ip.interfaceIndex());
+            link.putShort((short) 0).put((byte) 0).put((byte) BROADCAST_MAC.length);
+            link.put(destination).putShort((short) 0);
+            LibC.sendto(socket, payload, packet.length, 0, target, SOCKADDR_LL_BYTES);
+        }
+    }
+
+    /**
+     * Broadcasts an ARP request for the address on a packet socket.
+     *
+     * @param sender the address itself for an announcement, and 0.0.0.0 for a probe
+     */
+    static void sendArp(int socket, VirtualIp ip, byte[] sender) {
+        byte[] address = ip.address().getAddress();
+        byte[] mac = ip.mac();
         ByteBuffer packet = ByteBuffer.allocate(28);
         packet.putShort((short) 1).putShort(ETH_P_IP).put((byte) mac.length).put((byte) address.length);
         packet.putShort((short) 1)
                 .put(mac)
-                .put(address)
+                .put(sender)
                 .put(new byte[mac.length])
                 .put(address);
-        return packet.array();
+        send(socket, ip, packet.array(), ETH_P_ARP, BROADCAST_MAC);
     }
 
     private static byte[] neighbourAdvertisement(byte[] address, byte[] mac) {

@@ -299,6 +299,28 @@ class VirtualIpIT {
 
     @Test
     @Order(9)
+    void reportsAnotherHolderOfEachAddressWithoutSwitch() throws Exception {
+        DatabaseServer primary = primary();
+        for (String address : VIRTUAL_IPS) {
+            ip("lb-1", "addr add " + address + " dev eth0" + (address.contains(":") ? " nodad" : ""));
+            try {
+                Polling.await("the conflict of " + address, TIMEOUT)
+                        .until(() -> check().contains("also holds the virtual IP " + address));
+                assertThat(check()).containsIgnoringCase("critical");
+            } finally {
+                ip("lb-1", "addr flush dev eth0 to " + address);
+            }
+        }
+        Polling.await("the end of the conflict", TIMEOUT).until(() -> !check().contains("also holds"));
+        assertThat(primary()).isSameAs(primary);
+    }
+
+    private String check() throws Exception {
+        return HactlRunner.capture(cluster(), "check").out().replaceAll("\\s+", " ");
+    }
+
+    @Test
+    @Order(10)
     void keepalivedMovesAddressToHostThatPassesHealthCheck() throws Exception {
         String keepalived = ServerBinaries.onPath("keepalived").toString();
         Path samples = Checkout.root().resolve("conf/routing");
@@ -375,7 +397,7 @@ class VirtualIpIT {
     }
 
     @Test
-    @Order(10)
+    @Order(11)
     void unsuitableMembersAreRejected() throws Exception {
         String primary = primary().name();
         DatabaseServer replica = cluster().servers().group().servers().stream()
