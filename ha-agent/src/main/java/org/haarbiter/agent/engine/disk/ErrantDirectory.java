@@ -55,13 +55,14 @@ public record ErrantDirectory(Path path, int files, long bytes, long freeBytes) 
         create(path);
     }
 
-    /**
-     * Checks that a file of this size leaves room for the agent's state.
-     *
-     * @throws IOException if it would take more than half of the free space
-     */
+    /** True if a file of this size takes at most half of the free space, and so leaves room for the agent's state. */
+    public boolean hasSpaceFor(long fileBytes) {
+        return fileBytes <= freeBytes / 2;
+    }
+
+    /** Throws unless the directory {@link #hasSpaceFor} a file of this size. */
     public void requireSpace(long fileBytes) throws IOException {
-        if (fileBytes > freeBytes / 2) {
+        if (!hasSpaceFor(fileBytes)) {
             throw new IOException("the transactions to save (" + fileBytes
                     + " bytes) need more than half of the free space in " + path + " (" + freeBytes + " bytes)");
         }

@@ -14,6 +14,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.EngineException;
@@ -27,7 +28,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Exports all data of a former primary as an RDB snapshot, because Redis keeps no log that identifies the errant
- * writes. A text file next to the snapshot describes it.
+ * writes. A text file next to the snapshot describes it. A snapshot that is too large for the agent's disk stays in the
+ * server's directory, and a symbolic link takes its place.
  */
 final class RdbExporter {
     private static final String OPERATION = "exporting errant transactions";
@@ -73,14 +75,11 @@ final class RdbExporter {
                 ErrantDirectory.measure(directory).prepareSave();
                 Path snapshot = snapshot(server, deadline);
                 Files.deleteIfExists(partFile);
-                Files.createFile(partFile, OWNER_FILE);
-                // Redis has just recreated the file, so a link there was planted, possibly to a file that the server
-                // may not read.
-                try (InputStream content = Files.newInputStream(snapshot, LinkOption.NOFOLLOW_LINKS)) {
-                    Files.copy(content, partFile, StandardCopyOption.REPLACE_EXISTING);
+                if (ErrantDirectory.measure(directory).hasSpaceFor(Files.size(snapshot))) {
+                    copy(snapshot, partFile);
+                } else {
+                    Files.createSymbolicLink(partFile, keepWithServer(snapshot, name + ".rdb", directory));
                 }
-                Files.setPosixFilePermissions(partFile, PosixFilePermissions.fromString("rw-------"));
-                DurableFiles.syncFile(partFile);
                 if (!readInfo(server, deadline).position().equals(info.position())) {
                     throw new EngineException(
                             OPERATION + ": the server's position changed during the export (must be sealed)");
@@ -90,12 +89,43 @@ final class RdbExporter {
                 DurableFiles.syncDirectory(directory);
             }
             return new ErrantTransactions(
-                    file, errantTransactions.toString(), errantTransactions.transactions(), Files.size(file));
+                    Files.isSymbolicLink(file) ? Files.readSymbolicLink(file) : file,
+                    errantTransactions.toString(),
+                    errantTransactions.transactions(),
+                    Files.size(file));
         } catch (IOException e) {
             throw new EngineException(OPERATION + " to " + directory + ": " + ErrorText.of(e), e);
         } finally {
             discard(partFile);
         }
+    }
+
+    private static void copy(Path snapshot, Path target) throws IOException {
+        Files.createFile(target, OWNER_FILE);
+        // Redis has just recreated the file, so a link there was planted, possibly to a file that the server may not
+        // read.
+        try (InputStream content = Files.newInputStream(snapshot, LinkOption.NOFOLLOW_LINKS)) {
+            Files.copy(content, target, StandardCopyOption.REPLACE_EXISTING);
+        }
+        Files.setPosixFilePermissions(target, PosixFilePermissions.fromString("rw-------"));
+        DurableFiles.syncFile(target);
+    }
+
+    /** Keeps the snapshot on the server's disk. Redis replaces its file by a rename, which leaves a hard link alone. */
+    private static Path keepWithServer(Path snapshot, String name, Path fullDirectory) throws IOException {
+        Path directory = Objects.requireNonNull(snapshot.toAbsolutePath().getParent());
+        long bytes = Files.size(snapshot);
+        long freeBytes = Files.getFileStore(snapshot).getUsableSpace();
+        // The resync needs a new snapshot, and each later save needs a temporary file beside that.
+        if (freeBytes < 2 * bytes) {
+            throw new IOException("the snapshot has " + bytes + " bytes, and needs twice that much free space in "
+                    + fullDirectory + " or in " + directory);
+        }
+        Path link = directory.resolve(name);
+        Files.deleteIfExists(link);
+        Files.createLink(link, snapshot);
+        DurableFiles.syncDirectory(directory);
+        return link;
     }
 
     private String describe(ServerInfo info, Position errantTransactions, String primaryPosition) {

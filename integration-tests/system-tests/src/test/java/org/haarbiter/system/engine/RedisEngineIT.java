@@ -17,15 +17,18 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLException;
 import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.disk.ErrantDirectory;
 import org.haarbiter.agent.engine.redis.RedisEngine;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
@@ -38,6 +41,8 @@ import org.haarbiter.common.os.Niceness;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
+import org.haarbiter.system.RootPrivileges;
+import org.haarbiter.testkit.LoopbackDisk;
 import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.server.RedisServer;
 import org.haarbiter.testkit.server.ReplicatedGroup;
@@ -66,6 +71,37 @@ class RedisEngineIT extends RedisContract {
     /**
      * Higher-priority processes, such as agents starting on its host, would keep the server off the CPU for seconds.
      */
+    @Test
+    void snapshotThatWouldFillAgentsDiskStaysWithServer() throws Exception {
+        RootPrivileges.assumeMounts("mount a small disk");
+        startDivergedGroup();
+        EngineNode<RedisServer> oldPrimary = nodes.get(0);
+        byte[] value = new byte[10 << 20];
+        new Random(1).nextBytes(value);
+        Path directory = Files.createDirectory(workDir.resolve("small"));
+        try (Jedis root = oldPrimary.server.connect(TestAccount.ROOT);
+                LoopbackDisk disk = LoopbackDisk.mountAt(directory, 16)) {
+            root.configSet("replica-read-only", "no");
+            root.set("large".getBytes(StandardCharsets.UTF_8), value);
+            root.configSet("replica-read-only", "yes");
+            String position = nodes.get(1).probe().received();
+
+            ErrantTransactions errant = Objects.requireNonNull(
+                    oldPrimary.engine.exportErrantTransactions(position, directory, EngineNode.TIMEOUT));
+
+            assertThat(errant.file()).hasParent(oldPrimary.server.dataDir());
+            disk.sync();
+            assertThat(disk.hasStored("A full snapshot")).isTrue();
+            assertThat(ErrantDirectory.measure(directory).problem()).isNotNull();
+            assertThat(oldPrimary.engine.exportErrantTransactions(position, directory, EngineNode.TIMEOUT))
+                    .isEqualTo(errant);
+            oldPrimary.engine.follow(new FollowRequest(nodes.get(1).server.address(), false), EngineNode.TIMEOUT);
+            awaitRow(oldPrimary, 200);
+            root.save();
+            assertThat(Files.size(errant.file())).isGreaterThan(value.length);
+        }
+    }
+
     @Test
     void cpuStarvedServerIsFencedWithoutKill() throws Exception {
         startNodes(1);
