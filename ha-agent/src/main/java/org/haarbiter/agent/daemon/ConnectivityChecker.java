@@ -40,7 +40,7 @@ final class ConnectivityChecker implements AutoCloseable {
 
     private static final long INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-    /** The retry delay after a first failure, which may be transient. */
+    /** The retry delay after a first failure, which may be transient. It doubles while the server is unreachable. */
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(4);
 
     private static final int TOLERATED_FAILURES = 1;
@@ -57,6 +57,10 @@ final class ConnectivityChecker implements AutoCloseable {
     private volatile SortedMap<String, ConnectivityFailure> connectivityFailures = Collections.emptySortedMap();
 
     private volatile @Nullable HostPort staleSource;
+    private volatile long epoch;
+
+    /** The epoch at the previous tick. Confined to the checker thread. */
+    private long checkedEpoch;
 
     /**
      * The stale source at the previous tick; {@code staleTicks} counts its consecutive ticks. Confined to the checker
@@ -87,6 +91,7 @@ final class ConnectivityChecker implements AutoCloseable {
     /** Takes the members to check from the accepted goal. Must not be called concurrently. */
     void onGoal(Goal goal) {
         targets = goal.otherMembers();
+        epoch = goal.epoch();
     }
 
     /**
@@ -114,12 +119,18 @@ final class ConnectivityChecker implements AutoCloseable {
             previousStaleSource = stale;
             // Check once per outage, and skip the brief interruption of a switch.
             HostPort urgent = staleTicks == 2 ? stale : null;
+            // A host that was cut off learns of the switch when it is back. Its failures must not block the next one.
+            long currentEpoch = epoch;
+            boolean switched = currentEpoch != checkedEpoch;
+            checkedEpoch = currentEpoch;
             members.forEach((member, server) -> {
                 Check last = checks.get(member);
                 if (last == null || !last.server().equals(server)) {
                     checks.put(member, new Check(server, ticker.nanos() + INITIAL_DELAY_NANOS, 0));
                     found.remove(member);
-                } else if (ticker.nanos() - last.dueNanos() >= 0 || (server.equals(urgent) && last.failures() == 0)) {
+                } else if (ticker.nanos() - last.dueNanos() >= 0
+                        || (server.equals(urgent) && last.failures() == 0)
+                        || (switched && found.containsKey(member))) {
                     check(member, last, found);
                 }
             });
@@ -144,9 +155,10 @@ final class ConnectivityChecker implements AutoCloseable {
         if (!tolerated && !failure.equals(found.put(member, failure))) {
             LOG.warn("connectivity check for replication from {} failed: {}", member, failure.reason());
         }
-        checks.put(
-                member,
-                new Check(last.server(), ticker.nanos() + (tolerated ? RETRY_NANOS : INTERVAL_NANOS), failures));
+        // Servers count rejected logins and aborted handshakes, and may lock the account or block the host.
+        long backoffNanos = Math.min(INTERVAL_NANOS, RETRY_NANOS << Math.min(failures - 1, 3));
+        long delayNanos = tolerated || !failure.rejected() ? backoffNanos : INTERVAL_NANOS;
+        checks.put(member, new Check(last.server(), ticker.nanos() + delayNanos, failures));
     }
 
     @Override

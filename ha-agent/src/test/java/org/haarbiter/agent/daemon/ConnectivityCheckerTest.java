@@ -87,8 +87,29 @@ class ConnectivityCheckerTest {
         advanceSeconds(6);
         assertThat(checker.connectivityFailures()).containsExactly(Map.entry("b", UNREACHABLE));
         failures.clear();
-        advanceSeconds(31);
+        advanceSeconds(8);
         assertThat(checker.connectivityFailures()).isEmpty();
+    }
+
+    @Test
+    void repeatsFailedChecksAtOnceAfterSwitch() {
+        failures.put(B, UNREACHABLE);
+        setMembers(Map.of("b", B));
+        advanceSeconds(40);
+        failures.clear();
+        advanceSeconds(1);
+        assertThat(checker.connectivityFailures()).containsKey("b");
+        checker.onGoal(new Goal(2, 2, new RoleGoal.Observe(false), "").withOtherMembers(new TreeMap<>(Map.of("b", B))));
+        advanceSeconds(1);
+        assertThat(checker.connectivityFailures()).isEmpty();
+    }
+
+    @Test
+    void repeatsRejectedLoginRarely() {
+        failures.put(B, ConnectivityFailure.rejected("access denied"));
+        setMembers(Map.of("b", B));
+        advanceSeconds(38);
+        assertThat(checked).hasSize(2);
     }
 
     @Test
