@@ -60,7 +60,7 @@ public record ServerHealth(
                 && goal != null
                 && goal.role() == TargetRole.REPLICA
                 && Reconciler.replicatesFromSource(server, goal)
-                && (completeness.caughtUp() || goal.primaryPosition() == null);
+                && (completeness.caughtUp() || (goal.primaryPosition() == null && completeness.startConfirmed()));
         return new ServerHealth(
                 server.state(),
                 server.detail(),

@@ -32,8 +32,8 @@ record SentinelGroup(
     /**
      * A member that is not the primary.
      *
-     * @param down true if clients should not read from the member: it is out of sync, unreachable, not running, or has
-     *     changed its address
+     * @param down true if clients should not read from the member: it is out of sync, unreachable, not running, has
+     *     changed its address, or does not have its data yet
      * @param linkUp true if the member replicates from the primary
      */
     record Replica(HostPort address, boolean down, boolean linkUp, int priority) {}
@@ -72,8 +72,8 @@ record SentinelGroup(
                     && lastReport.report().applying()
                     && primary.equals(lastReport.report().source());
             int priority = lastReport == null ? 100 : lastReport.report().priority();
-            replicas.add(new Replica(
-                    group.clientAddressOf(member.name()), !running || !inSync.contains(member), linkUp, priority));
+            boolean down = lastReport == null || !running || !inSync.contains(member) || !lastReport.hasItsData();
+            replicas.add(new Replica(group.clientAddressOf(member.name()), down, linkUp, priority));
         }
         return new SentinelGroup(
                 group.name(),
@@ -119,7 +119,7 @@ record SentinelGroup(
         List<Replica> replicas = new ArrayList<>();
         for (MemberReport member : members) {
             if (!member.address().equals(primary)) {
-                boolean linkUp = running.contains(member) && member.receiving();
+                boolean linkUp = running.contains(member) && member.receiving() && member.applying();
                 replicas.add(new Replica(member.address(), !linkUp, linkUp, member.priority()));
             }
         }

@@ -273,6 +273,16 @@ public record ReceivedReport(
         return group.protocol().refetchesOwnWritesWithAcks() ? null : missingOwnWrites(source, group);
     }
 
+    /**
+     * False from a server's restart until it has caught up with a primary, and while it is rebuilt or waits for its
+     * first copy. It may be empty or restored meanwhile, and still show no lag, so no route may offer it to readers.
+     */
+    public boolean hasItsData() {
+        return data.isValid()
+                && !report.data().unconfirmedStart()
+                && (report.applying() || !report.data().empty());
+    }
+
     /** True if the member replicates, and its agent has turned its acks off. */
     public boolean receivesWithoutAcks() {
         return report.agentStatus().acksDisabled() && report.receiving();

@@ -78,6 +78,7 @@ public final class ServingSelector {
         }
         if (group.isOutOfService(member)
                 || group.member(member).addition() != null
+                || !lastReport.hasItsData()
                 || lastReport.hasMovedFrom(group.member(member))
                 || lastReport.report().checks().rejectsReads()) {
             return false;

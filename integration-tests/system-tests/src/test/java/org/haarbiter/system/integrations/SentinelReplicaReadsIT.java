@@ -1,5 +1,7 @@
 package org.haarbiter.system.integrations;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.lettuce.core.ReadFrom;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisException;
@@ -70,6 +72,31 @@ class SentinelReplicaReadsIT {
         first.thaw();
         cluster.agent(first.name()).thaw();
         awaitReadFrom(connection, List.of(first));
+
+        try (Jedis root = ((RedisServer) primary).connect(TestAccount.ROOT);
+                Jedis port = new Jedis(sentinel.host(), sentinel.port())) {
+            root.configSet("repl-diskless-sync-delay", "600");
+            second.startEmpty();
+            cluster.api()
+                    .await(
+                            TestCluster.GROUP,
+                            "has three running servers",
+                            TIMEOUT,
+                            group -> group.members().stream()
+                                    .allMatch(member -> member.state().equals("running")));
+            assertThat(flags(port, second)).as("while it waits for its data").contains("s_down");
+            root.configSet("repl-diskless-sync-delay", "0");
+            Polling.await("the replica is offered again", TIMEOUT)
+                    .until(() -> flags(port, second).equals("slave"));
+        }
+    }
+
+    private static String flags(Jedis sentinel, DatabaseServer replica) {
+        return sentinel.sentinelReplicas(TestCluster.GROUP).stream()
+                .filter(fields -> replica.address().toString().equals(fields.get("name")))
+                .map(fields -> fields.get("flags"))
+                .findFirst()
+                .orElseThrow();
     }
 
     /** Reads until one of these servers has served a read, and returns it. */
