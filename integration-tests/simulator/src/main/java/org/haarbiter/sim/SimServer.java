@@ -796,10 +796,10 @@ final class SimServer extends SimProcess {
      * server keeps its data until then.
      */
     void startRebuild() {
-        rebuilding = true;
         if (isRedis()) {
             return;
         }
+        rebuilding = true;
         crash("its data is discarded");
         clearData();
         boot(20_000_000);
@@ -848,7 +848,6 @@ final class SimServer extends SimProcess {
         if (isRedis()) {
             prior = PriorPosition.NONE;
             loadSnapshot(from.log, from.history);
-            rebuilding = false;
             group.world.eventQueue.log(name + " is cloned from " + from.name + " at offset " + offset());
             return;
         }
