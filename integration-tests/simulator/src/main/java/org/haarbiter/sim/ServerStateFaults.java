@@ -43,7 +43,7 @@ final class ServerStateFaults {
     /** Without a working agent, a shutdown is a documented loss. */
     private void shutDown(SimServer server) {
         SimAgent agent = server.group.agent(server.name);
-        if (server.isResponsive() && agent.isUp() && !agent.isFrozen()) {
+        if (server.isResponsive() && agent.isUp() && !agent.isFrozen() && !world.awaitsAdoption()) {
             world.count("fault-shutdown");
             server.shutDown(random.millis(1, 300));
             agent.probeNow();

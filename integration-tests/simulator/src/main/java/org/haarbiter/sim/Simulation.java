@@ -339,7 +339,7 @@ public final class Simulation {
 
     /** Without an operator, the faults wait for an adoption that failing probes have delayed. */
     private static void startFaults(World world, FaultInjector faults, long faultsEndNanos) {
-        if (world.config.unattended() && world.groups.stream().anyMatch(group -> world.committed(group) == null)) {
+        if (world.awaitsAdoption()) {
             world.eventQueue.schedule(SECOND / 2, () -> startFaults(world, faults, faultsEndNanos));
         } else {
             faults.injectUntil(faultsEndNanos);

@@ -278,6 +278,11 @@ final class World {
         });
     }
 
+    /** True while no server may restart, because the adoption would then need an operator that this run lacks. */
+    boolean awaitsAdoption() {
+        return config.unattended() && groups.stream().anyMatch(group -> committed(group) == null);
+    }
+
     /** Runs events until the condition holds; false if it does not within the timeout. */
     boolean runUntil(BooleanSupplier condition, long timeoutNanos) {
         long endNanos = eventQueue.now() + timeoutNanos;
