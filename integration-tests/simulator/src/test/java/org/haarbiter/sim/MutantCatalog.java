@@ -1228,6 +1228,12 @@ final class MutantCatalog {
                     633_456_790,
                     1),
             new Mutant(
+                    "the replicas of a restored Redis primary are overwritten without saving their newer data",
+                    master("rules/selection/SelectionEntry"),
+                    List.of("&& !PositionComparison.wasRolledBack(snapshot, candidate, sealed)", ""),
+                    2_001_417,
+                    1),
+            new Mutant(
                     "a mark from before its selection makes a Redis primary count as restored",
                     master("observed/HighWaterMarks"),
                     List.of("|| isFromBeforeSelection(mark, group, received)", ""),

@@ -34,11 +34,14 @@ public final class SelectionEntry {
         Group group = snapshot.adopted();
         TreeSet<String> compatible = new TreeSet<>();
         // A primary's replicas cannot be ahead of it unless it has lost data. For any other candidate, only sealed
-        // positions count. A restarted SQL server may have been restored unnoticed.
+        // positions count. A restarted SQL server may have been restored unnoticed, and a restored Redis server
+        // reports no loss.
         boolean primaryKeepsAll = candidate.report().member().equals(group.primary())
                 && targetPosition.covers(candidate.received())
                 && !(group.protocol().gtidBased() && candidate.wasRestarted(group))
-                && (candidate.data().isComplete() || candidate.report().data().lostMillis() == 0);
+                && (candidate.data().isComplete()
+                        || (candidate.report().data().lostMillis() == 0
+                                && !PositionComparison.wasRolledBack(snapshot, candidate, sealed)));
         if (primaryKeepsAll || group.phase() instanceof Phase.Draining) {
             group.replicas().forEach(m -> compatible.add(m.name()));
         } else {
