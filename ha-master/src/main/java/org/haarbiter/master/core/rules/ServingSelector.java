@@ -16,6 +16,7 @@ import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.dns.ServingMembers;
+import org.jspecify.annotations.Nullable;
 
 /** Selects the members of a group that may serve clients now, based on this leader's reports. */
 public final class ServingSelector {
@@ -46,7 +47,9 @@ public final class ServingSelector {
         }
         if (group.phase().isSelectingCandidate()) {
             // Replication is interrupted during a switch, which is no reason to move readers.
-            return new ServingMembers(group.dns().serving().healthy(), hosts);
+            TreeSet<String> kept = new TreeSet<>(group.dns().serving().healthy());
+            kept.removeIf(member -> !member.equals(group.primary()) && wasRestarted(snapshot.reportOf(member)));
+            return new ServingMembers(kept, hosts);
         }
         TreeSet<String> healthy = new TreeSet<>();
         for (String member : group.members().keySet()) {
@@ -57,6 +60,11 @@ public final class ServingSelector {
             }
         }
         return new ServingMembers(healthy, hosts);
+    }
+
+    /** Such a server may be empty, and cannot catch up while a switch is blocked. */
+    private static boolean wasRestarted(@Nullable ReceivedReport lastReport) {
+        return lastReport != null && lastReport.report().data().unconfirmedStart();
     }
 
     private static boolean isHealthy(GroupSnapshot snapshot, String member, boolean wasHealthy) {
