@@ -41,7 +41,8 @@ public final class SelectionEntry {
                 && !(group.protocol().gtidBased() && candidate.wasRestarted(group))
                 && (candidate.data().isComplete()
                         || (candidate.report().data().lostMillis() == 0
-                                && !PositionComparison.wasRolledBack(snapshot, candidate, sealed)));
+                                && !PositionComparison.wasRolledBack(snapshot, candidate, sealed)
+                                && !RestoreCheck.awaitsComparison(snapshot, candidate)));
         if (primaryKeepsAll || group.phase() instanceof Phase.Draining) {
             group.replicas().forEach(m -> compatible.add(m.name()));
         } else {
