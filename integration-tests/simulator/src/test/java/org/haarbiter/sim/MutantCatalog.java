@@ -1234,6 +1234,12 @@ final class MutantCatalog {
                     2_001_417,
                     1),
             new Mutant(
+                    "a Redis replica counts as restored after a full resync",
+                    master("observed/HighWaterMarks"),
+                    List.of("(sameProcess && advanced)", "false"),
+                    702_100_163,
+                    1),
+            new Mutant(
                     "a mark from before its selection makes a Redis primary count as restored",
                     master("observed/HighWaterMarks"),
                     List.of("|| isFromBeforeSelection(mark, group, received)", ""),

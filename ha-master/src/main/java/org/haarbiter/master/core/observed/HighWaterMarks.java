@@ -246,12 +246,12 @@ public final class HighWaterMarks {
         if (received.received().transactions() <= 1 || received.received().covers(mark.received())) {
             return true;
         }
-        // A running server may begin an unrelated history, for example when it frees its backlog. But the offset of a
-        // primary falls only if its virtual machine is reverted.
-        boolean offsetFell = mark.writableEpoch() > 0
-                && report.member().equals(group.primary())
-                && received.received().transactions() < mark.received().transactions();
-        return received.data().isComplete()
+        // A running server may begin an unrelated history, as in a full resync or when it frees its backlog. Its offset
+        // then continues. That of a primary falls only if its virtual machine is reverted.
+        boolean advanced = received.received().transactions() >= mark.received().transactions();
+        boolean offsetFell =
+                !advanced && mark.writableEpoch() > 0 && report.member().equals(group.primary());
+        return (received.data().isComplete() || (sameProcess && advanced))
                 && !(sameProcess && (offsetFell || mark.received().covers(received.received())));
     }
 
