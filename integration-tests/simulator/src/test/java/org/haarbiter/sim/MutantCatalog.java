@@ -1240,6 +1240,12 @@ final class MutantCatalog {
                     702_100_163,
                     1),
             new Mutant(
+                    "a lost candidate brings back cancelled commits that its selection gave up",
+                    master("rules/acks/UnreplicatedCommitsRule"),
+                    List.of("|| predatesSelection(primary, group)", ""),
+                    702_202_144,
+                    1),
+            new Mutant(
                     "a mark from before its selection makes a Redis primary count as restored",
                     master("observed/HighWaterMarks"),
                     List.of("|| isFromBeforeSelection(mark, group, received)", ""),

@@ -3,7 +3,9 @@ package org.haarbiter.master.core.rules.acks;
 import java.util.List;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.HighWaterMarks;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.verdict.Verdict;
 import org.haarbiter.master.core.rules.verdict.Verdict.Fire;
@@ -42,7 +44,7 @@ public final class UnreplicatedCommitsRule {
                     primary.purged(),
                     group.primary() + " has transactions that are in no binary log, as after the import of a dump");
         }
-        if (primary.report().ackStatus().cancelledUpTo().isEmpty()) {
+        if (primary.report().ackStatus().cancelledUpTo().isEmpty() || predatesSelection(primary, group)) {
             return new Skip(NOTHING_KNOWN);
         }
         Position cancelled = group.committedPart(primary.cancelledUpTo());
@@ -76,6 +78,20 @@ public final class UnreplicatedCommitsRule {
                         .allMatch(replica ->
                                 replica.report().protocol() == primary.report().protocol()
                                         && replica.missesPurgedFrom(primary));
+    }
+
+    /**
+     * True if the selected process is read-only and lacks the cancelled commits, although it has lost nothing. Its
+     * selection has then accounted for them. The position of a writable or stopping server may just be too old.
+     */
+    private static boolean predatesSelection(ReceivedReport primary, Group group) {
+        HighWaterMarks.Mark missed = primary.data().missedMark();
+        return primary.report().instance().equals(group.primaryInstance())
+                && primary.data().isValid()
+                && (missed == null || !missed.instance().equals(group.primaryInstance()))
+                && primary.report().state() == ServerState.RUNNING
+                && !primary.report().writable()
+                && !primary.logged().union(primary.applied()).covers(primary.cancelledUpTo());
     }
 
     private static Fire require(GroupSnapshot snapshot, Position position, String cause) {
