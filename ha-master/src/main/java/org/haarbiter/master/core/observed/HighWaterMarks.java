@@ -156,7 +156,9 @@ public final class HighWaterMarks {
     private void compare(
             TrackedMember tracked, Group group, ReceivedReport received, @Nullable ReceivedReport primary) {
         MemberReport report = received.report();
-        if (!reachesMark(group, received, tracked.mark) && !isCurrent(tracked, group, received, primary)) {
+        if (!reachesMark(group, received, tracked.mark)
+                && !wasResynced(received, tracked.mark, primary)
+                && !isCurrent(tracked, group, received, primary)) {
             tracked.verified = false;
             if (tracked.belowSinceNanos == null) {
                 tracked.belowSinceNanos = received.arrivedNanos();
@@ -246,13 +248,28 @@ public final class HighWaterMarks {
         if (received.received().transactions() <= 1 || received.received().covers(mark.received())) {
             return true;
         }
-        // A running server may begin an unrelated history, as in a full resync or when it frees its backlog. Its offset
-        // then continues. That of a primary falls only if its virtual machine is reverted.
-        boolean advanced = received.received().transactions() >= mark.received().transactions();
-        boolean offsetFell =
-                !advanced && mark.writableEpoch() > 0 && report.member().equals(group.primary());
-        return (received.data().isComplete() || (sameProcess && advanced))
+        // A running server may begin an unrelated history, for example when it frees its backlog. But the offset of a
+        // primary falls only if its virtual machine is reverted.
+        boolean offsetFell = mark.writableEpoch() > 0
+                && report.member().equals(group.primary())
+                && received.received().transactions() < mark.received().transactions();
+        return received.data().isComplete()
                 && !(sameProcess && (offsetFell || mark.received().covers(received.received())));
+    }
+
+    /**
+     * True if a Redis replica is on its primary's history, at an offset beyond its mark. A full resync replaces the
+     * history of the mark, so the positions cannot be compared, but the offset continues.
+     */
+    private static boolean wasResynced(ReceivedReport received, Mark mark, @Nullable ReceivedReport primary) {
+        Position position = received.received();
+        return received.report().protocol().resyncsAutomatically()
+                && primary != null
+                && primary.report().protocol() == received.report().protocol()
+                && !primary.report().member().equals(received.report().member())
+                && !received.hasPriorPosition()
+                && position.minus(primary.comparablePosition()).transactions() < position.transactions()
+                && position.transactions() >= mark.received().transactions();
     }
 
     /**
