@@ -1192,12 +1192,11 @@ final class MutantCatalog {
                     List.of("+ member.report().data().prior().slack()", ""),
                     723_456_079,
                     1),
-            new Mutant(
+            scenarioMutant(
                     "a restarted Redis replica keeps the primary that kept running from being selected again",
                     master("rules/selection/LosslessProof"),
-                    List.of("group.protocol().resyncsAutomatically() && !primary.wasRestarted(group)", "false"),
-                    725_680_077,
-                    1),
+                    "group.protocol().resyncsAutomatically() && !primary.wasRestarted(group)",
+                    "false"),
             scenarioMutant(
                     "a reverted Redis primary on a forgotten history overwrites its replica",
                     master("observed/HighWaterMarks"),
@@ -1236,7 +1235,7 @@ final class MutantCatalog {
             new Mutant(
                     "a Redis replica counts as restored after a full resync",
                     master("observed/HighWaterMarks"),
-                    List.of("(sameProcess && advanced)", "false"),
+                    List.of("&& !wasResynced(received, tracked.mark, primary)", ""),
                     702_100_163,
                     1),
             new Mutant(
@@ -1257,12 +1256,11 @@ final class MutantCatalog {
                     List.of("reached ? \"\" : primary.position()", "primary.position()"),
                     735_679_664,
                     1),
-            new Mutant(
+            scenarioMutant(
                     "a bounded group's restarted replica is promoted although a former primary has newer data",
                     master("rules/selection/FullRestartRecovery"),
-                    List.of("if (outOfSync != null)", "if (false)"),
-                    38_903_388,
-                    1),
+                    "if (outOfSync != null)",
+                    "if (false)"),
             scenarioMutant(
                     "a barrier of an earlier process makes a replica complete",
                     agent("DataCompleteness"),
