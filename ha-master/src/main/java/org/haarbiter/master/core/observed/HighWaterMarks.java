@@ -2,6 +2,7 @@ package org.haarbiter.master.core.observed;
 
 import java.util.TreeMap;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.ReplicationOffset;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.common.model.report.ServerState;
@@ -258,8 +259,9 @@ public final class HighWaterMarks {
     }
 
     /**
-     * True if a Redis replica is on its primary's history, at an offset beyond its mark. A full resync replaces the
-     * history of the mark, so the positions cannot be compared, but the offset continues.
+     * True if a Redis replica is on the newest history of a primary that was not restored, at an offset beyond its
+     * mark. A full resync replaces the history of the mark, so the positions cannot be compared, but the offset
+     * continues.
      */
     private static boolean wasResynced(ReceivedReport received, Mark mark, @Nullable ReceivedReport primary) {
         Position position = received.received();
@@ -267,8 +269,12 @@ public final class HighWaterMarks {
                 && primary != null
                 && primary.report().protocol() == received.report().protocol()
                 && !primary.report().member().equals(received.report().member())
+                && primary.data().missedMark() == null
+                && primary.data().startVerified()
                 && !received.hasPriorPosition()
-                && position.minus(primary.comparablePosition()).transactions() < position.transactions()
+                && ReplicationOffset.newestHistory(position.toString())
+                        .equals(ReplicationOffset.newestHistory(
+                                primary.comparablePosition().toString()))
                 && position.transactions() >= mark.received().transactions();
     }
 
