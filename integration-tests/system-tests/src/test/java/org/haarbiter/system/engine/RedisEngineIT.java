@@ -97,7 +97,9 @@ class RedisEngineIT extends RedisContract {
                     .isEqualTo(errant);
             oldPrimary.engine.follow(new FollowRequest(nodes.get(1).server.address(), false), EngineNode.TIMEOUT);
             awaitRow(oldPrimary, 200);
-            root.save();
+            try (Jedis reconnected = oldPrimary.server.connect(TestAccount.ROOT)) {
+                reconnected.save();
+            }
             assertThat(Files.size(errant.file())).isGreaterThan(value.length);
         }
     }
