@@ -291,6 +291,7 @@ public final class AgentCore {
                 && last.server().equals(observation.server())
                 && last.hasValidData() == observation.hasValidData()
                 && Math.max(last.waitingMillis(), observation.waitingMillis()) <= 0
+                && !observation.ackStatus().rejectsWrites(capabilities.protocol())
                 && last.ackStatus()
                         .cancelledUpTo()
                         .equals(observation.ackStatus().cancelledUpTo());

@@ -62,10 +62,15 @@ final class LastReport {
                 || !Objects.equals(before.node(), current.node());
     }
 
-    /** The leader acts on stalled commits after whole seconds, and when a replica has connected meanwhile. */
+    /**
+     * The leader acts on stalled commits after whole seconds, and when a replica has connected meanwhile. It acts on
+     * rejected writes at once.
+     */
     private static boolean hasStallChanged(MemberReport before, MemberReport current) {
         long seconds = current.waitingMillis() / 1_000;
         return before.waitingMillis() / 1_000 != seconds
+                || (current.ackStatus().rejectsWrites(current.protocol())
+                        && !before.ackStatus().rejectsWrites(before.protocol()))
                 || (seconds > 0 && before.syncReplicas() != current.syncReplicas());
     }
 

@@ -1,5 +1,6 @@
 package org.haarbiter.common.model.report;
 
+import org.haarbiter.common.model.position.ReplicationProtocol;
 /**
  * The acks that a server's commits wait for.
  *
@@ -51,5 +52,10 @@ public record AckStatus(
         return millis == waitingMillis && commits.equals(waitingCommits)
                 ? this
                 : new AckStatus(syncReplicas, requiredAcks, millis, commits, cancelledUpTo, unackedUpTo, replicas);
+    }
+
+    /** True if too few replicas are attached to a primary that cannot wait for them, such as Redis (NOREPLICAS). */
+    public boolean rejectsWrites(ReplicationProtocol protocol) {
+        return protocol.maxRequiredAcks() == 0 && syncReplicas >= 0 && syncReplicas < requiredAcks;
     }
 }

@@ -65,8 +65,13 @@ public final class SemiSyncRules {
                                 .filter(m -> !snapshot.isInState(ServerState.DEAD, m.name()))
                                 .count()
                         < required;
+        // Rejecting writes until the timeout would keep no data: the lag limit already prevents a bad failover.
+        boolean rejectsWrites = report.ackStatus().rejectsWrites(group.protocol())
+                && group.policy().onNoSyncReplica() == NoSyncReplicaPolicy.DEGRADE
+                && !snapshot.replicasAttaching();
         // Count from when the current required acks were first reported; earlier waits were caused by another value.
         if (!blockedByExits
+                && !rejectsWrites
                 && (primary.arrivedNanos() - primary.sinceNanos(MemberClock.REQUIRED_ACKS) < timeoutNanos
                         || Math.max(shortfallNanos, waitedNanos) < timeoutNanos)) {
             return new Skip(
