@@ -14,6 +14,7 @@ public final class ProbeException extends Exception {
         UNREACHABLE,
         CONNECTION_LOST,
         TIMEOUT,
+        BUSY,
         LOGIN_REJECTED,
         REJECTED
     }
@@ -45,6 +46,11 @@ public final class ProbeException extends Exception {
     /** No response has arrived yet. The request stays outstanding. */
     public static ProbeException timeout(String message) {
         return new ProbeException(Kind.TIMEOUT, null, message);
+    }
+
+    /** The server rejects all requests until a client's command ends. The connection stays open. */
+    public static ProbeException busy(String message) {
+        return new ProbeException(Kind.BUSY, null, message);
     }
 
     /**

@@ -41,6 +41,7 @@ public final class ServerMonitor<S> {
     private final HostPort address;
     private final ServerProbe<S> probe;
     private final long checkIntervalNanos;
+    private final int busyTimeoutMillis;
     private final LongSupplier nanoClock;
     private final WritabilityTracker writability = new WritabilityTracker();
     private volatile @Nullable S server;
@@ -59,6 +60,12 @@ public final class ServerMonitor<S> {
      * successor, and is kept.
      */
     private boolean connectedToAttached;
+
+    /** The first request that was rejected as busy since the last response; {@link Long#MAX_VALUE} for none. */
+    private long busySinceNanos = Long.MAX_VALUE;
+
+    /** The first request that the current command has held up. No client has had a reply since. */
+    private long commandSinceNanos;
 
     private boolean hasResponded;
     private long closingSinceNanos = Long.MAX_VALUE;
@@ -102,6 +109,7 @@ public final class ServerMonitor<S> {
         this.address = address;
         this.probe = probe;
         this.checkIntervalNanos = probeTimeoutMillis * 1_000_000L / CHECKS_PER_TIMEOUT;
+        this.busyTimeoutMillis = busyTimeoutMillis;
         this.cpuMonitor = new CpuActivityMonitor(probeTimeoutMillis, busyTimeoutMillis, diskTimeoutMillis);
     }
 
@@ -152,6 +160,7 @@ public final class ServerMonitor<S> {
             }
             Observation observation = probe.read(deadlineNanos);
             hasResponded = true;
+            busySinceNanos = Long.MAX_VALUE;
             return lateNanos == 0 ? observation : observation.withAge(lateNanos);
         } catch (ProbeException e) {
             stage = Stage.AWAITING_RESPONSE;
@@ -171,6 +180,7 @@ public final class ServerMonitor<S> {
     private Observation handleFailure(ProbeException e) {
         return switch (e.kind()) {
             case TIMEOUT -> handleNoResponse(e);
+            case BUSY -> handleBusy(e);
             case NOT_LISTENING, UNREACHABLE, CONNECTION_LOST -> {
                 disconnect();
                 yield handleNoResponse(e);
@@ -186,6 +196,21 @@ public final class ServerMonitor<S> {
                 yield lastInState(e.state(), e.message());
             }
         };
+    }
+
+    /** A server that only says that it is busy serves no client, just like one that says nothing. */
+    private Observation handleBusy(ProbeException e) {
+        stage = Stage.IDLE;
+        // Redis is silent at the start of each script (busy-reply-threshold), and then rejects requests promptly.
+        if (busySinceNanos == Long.MAX_VALUE || timedOut) {
+            commandSinceNanos = pendingSinceNanos;
+        }
+        busySinceNanos = Math.min(busySinceNanos, pendingSinceNanos);
+        long now = nanoClock.getAsLong();
+        Observation observation = (now - busySinceNanos) / 1_000_000 < busyTimeoutMillis
+                ? lastInState(ServerState.BLOCKED, e.message())
+                : lastInState(ServerState.HUNG, e.message() + " (the timeout is " + busyTimeoutMillis + " ms)");
+        return observation.withPausedMillis((now - commandSinceNanos) / 1_000_000);
     }
 
     /**
@@ -254,7 +279,7 @@ public final class ServerMonitor<S> {
                         : lastInState(ServerState.STARTING, "process " + process.pid() + " is not listening yet");
             case UNREACHABLE -> lastInState(ServerState.HUNG, e.message());
             case TIMEOUT -> handleTimeout(process);
-            case CONNECTION_LOST, LOGIN_REJECTED, REJECTED -> lastInState(null, e.message());
+            case CONNECTION_LOST, BUSY, LOGIN_REJECTED, REJECTED -> lastInState(null, e.message());
         };
     }
 
@@ -328,6 +353,7 @@ public final class ServerMonitor<S> {
         server = newServer;
         last = null;
         hasResponded = false;
+        busySinceNanos = Long.MAX_VALUE;
         closingSinceNanos = Long.MAX_VALUE;
         closed = false;
         writability.reset();

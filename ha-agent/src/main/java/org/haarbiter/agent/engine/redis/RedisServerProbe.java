@@ -276,18 +276,16 @@ abstract class RedisServerProbe implements ServerProbe<RedisProcess> {
                 attachUnresponsiveProcess();
                 yield ProbeException.timeout(message);
             }
-            case REJECTED ->
-                e.hasCode("BUSY")
-                        ? ProbeException.rejected(
-                                ServerState.BLOCKED, "the server is busy with a script (" + message + ")")
-                        : ProbeException.rejected(
-                                ServerState.UNKNOWN,
-                                AclRequirements.rejectionProblem(
-                                                "INFO",
-                                                "",
-                                                message,
-                                                settings.agent().user())
-                                        .toString());
+            case REJECTED -> {
+                if (e.hasCode("BUSY")) {
+                    attachUnresponsiveProcess();
+                    yield ProbeException.busy("the server is busy with a script");
+                }
+                yield ProbeException.rejected(
+                        ServerState.UNKNOWN,
+                        AclRequirements.rejectionProblem("INFO", "", message, settings.agent().user())
+                                .toString());
+            }
         };
     }
 
