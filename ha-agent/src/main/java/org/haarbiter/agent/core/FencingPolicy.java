@@ -181,7 +181,7 @@ final class FencingPolicy {
         // A hung server may resume and write.
         boolean writable = server.state() != ServerState.DEAD && (server.writable() || state.leftWritable());
         return previouslyAdopted && writable && timedOut
-                ? new Step.Fence(knownEpoch, "no leader has confirmed the server as primary since the agent started")
+                ? Step.Fence.provisional(knownEpoch, "no leader has confirmed the server as primary since the agent started")
                 : null;
     }
 
@@ -237,7 +237,7 @@ final class FencingPolicy {
         return switch (goal.role()) {
             case PRIMARY ->
                 writable && !lease.allows(goal.epoch(), nowNanos)
-                        ? new Step.Fence(goal.epoch(), "the lease has expired")
+                        ? Step.Fence.provisional(goal.epoch(), "the lease has expired")
                         : writable ? fenceDespiteLease(server, goal) : null;
             // No client can write during a rebuild, and another fence would only disrupt it.
             case REBUILT ->
@@ -311,7 +311,7 @@ final class FencingPolicy {
         boolean leaseExpiring = leaseEnd == Long.MIN_VALUE || leaseEnd - nowNanos < restartNanos;
         if (goal == null) {
             return previouslyAdopted && (server.writable() || state.leftWritable()) && leaseExpiring
-                    ? new Step.Fence(
+                    ? Step.Fence.provisional(
                             knownEpoch,
                             "the agent is stopping again before a leader has confirmed the server as primary")
                     : null;
@@ -325,7 +325,8 @@ final class FencingPolicy {
                         goal.epoch(),
                         leaseExpiring
                                 ? "the agent is stopping, and the remaining lease is too short for a restart"
-                                : "the agent is stopping before the masters can know that the server is writable");
+                                : "the agent is stopping before the masters can know that the server is writable",
+                        goal.role() == TargetRole.PRIMARY);
             }
         }
         return fenceForGoal(server, goal, state, runningStep, nowNanos);

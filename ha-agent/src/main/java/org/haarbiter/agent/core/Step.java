@@ -33,8 +33,23 @@ public sealed interface Step {
     /** The epoch of the goal that requires this step. */
     long epoch();
 
-    /** See {@link org.haarbiter.agent.engine.Engine#fence}. May be issued while another step is running. */
-    record Fence(long epoch, String reason) implements Step {
+    /**
+     * See {@link org.haarbiter.agent.engine.Engine#fence}. May be issued while another step is running.
+     *
+     * @param provisional true if the leader may still regard the server as the primary; see
+     *     {@link org.haarbiter.agent.engine.Engine#fenceProvisionally}
+     */
+    record Fence(long epoch, String reason, boolean provisional) implements Step {
+        /** A fence that the leader has asked for, or that a fault of the server requires. */
+        Fence(long epoch, String reason) {
+            this(epoch, reason, false);
+        }
+
+        /** A fence that only the lack of a lease requires. */
+        static Fence provisional(long epoch, String reason) {
+            return new Fence(epoch, reason, true);
+        }
+
         @Override
         public Kind kind() {
             return Kind.FENCE;

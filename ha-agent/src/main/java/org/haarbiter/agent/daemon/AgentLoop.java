@@ -679,7 +679,7 @@ public final class AgentLoop implements AutoCloseable {
         BooleanSupplier leaseValid =
                 () -> !closed && !watchdog.isShortTimeoutPending() && core.hasLease(step.epoch(), ticker.nanos());
         switch (step.kind()) {
-            case FENCE -> engine.fence(Duration.ofMillis(timing.fenceTimeoutMillis()), this::graceNanos);
+            case FENCE -> fence((Step.Fence) step);
             case DRAIN -> {
                 return engine.drain(timeout);
             }
@@ -716,6 +716,15 @@ public final class AgentLoop implements AutoCloseable {
             }
         }
         return null;
+    }
+
+    private void fence(Step.Fence step) throws EngineException {
+        Duration timeout = Duration.ofMillis(timing.fenceTimeoutMillis());
+        if (step.provisional()) {
+            engine.fenceProvisionally(timeout, this::graceNanos);
+        } else {
+            engine.fence(timeout, this::graceNanos);
+        }
     }
 
     private void rebuild(Step.Rebuild step) throws EngineException {
@@ -836,7 +845,7 @@ public final class AgentLoop implements AutoCloseable {
     private boolean tryFence(Step.Fence fence) {
         LOG.warn("fencing before the stop: {}", fence.reason());
         try {
-            engine.fence(Duration.ofMillis(timing.fenceTimeoutMillis()), this::graceNanos);
+            fence(fence);
             return true;
         } catch (EngineException e) {
             LOG.error("fencing before the stop: {}", e.getMessage());

@@ -233,7 +233,7 @@ final class StopHook {
                 return true;
             }
             try {
-                engine.fence(fenceTimeout, grace(allowsSlowFence(engine, observation), acksOff, lease, start));
+                engine.fenceProvisionally(fenceTimeout, grace(allowsSlowFence(engine, observation), acksOff, lease, start));
                 fenced = true;
             } catch (EngineException e) {
                 fenced = false;

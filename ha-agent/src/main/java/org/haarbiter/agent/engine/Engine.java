@@ -131,6 +131,14 @@ public interface Engine extends AutoCloseable {
      */
     void fence(Duration timeout, GracePeriod gracePeriod) throws EngineException;
 
+    /**
+     * As {@link #fence}, for a server that may be confirmed as the primary afterwards. It keeps its role and its
+     * replicas if losing them could cost a full resync.
+     */
+    default void fenceProvisionally(Duration timeout, GracePeriod gracePeriod) throws EngineException {
+        fence(timeout, gracePeriod);
+    }
+
     /** Fences the server with no grace period. */
     default void fence(Duration timeout) throws EngineException {
         fence(timeout, GracePeriod.NONE);

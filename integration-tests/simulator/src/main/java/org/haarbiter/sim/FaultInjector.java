@@ -726,7 +726,7 @@ final class FaultInjector {
             kill(server);
         } else if (server.isUp()) {
             world.eventQueue.log(actor + " fences " + server.name);
-            server.fence(problem -> {});
+            server.fence(true, problem -> {});
         }
     }
 

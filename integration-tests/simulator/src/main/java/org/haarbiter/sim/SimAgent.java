@@ -672,11 +672,11 @@ final class SimAgent extends SimAgentProcess {
     private void runStep(RunningStep running) {
         Step step = running.step;
         long deadline = eventQueue.now() + COMMAND_TIMEOUT - 100_000_000;
-        if (step instanceof Step.Fence) {
+        if (step instanceof Step.Fence fence) {
             if (!server.isUp()) {
                 running.finish(null);
             } else {
-                Runnable action = () -> running.sendStatement(() -> server.fence(running::finish));
+                Runnable action = () -> running.sendStatement(() -> server.fence(fence.provisional(), running::finish));
                 if (fenceDelayRandom.percent(8) && slowFences) {
                     server.schedule(fenceDelayRandom.millis(50, 4_500), action);
                 } else {

@@ -1439,7 +1439,7 @@ final class SimServer extends SimProcess {
         void complete(@Nullable String problem);
     }
 
-    void fence(Callback callback) {
+    void fence(boolean provisional, Callback callback) {
         clearTampering();
         unsupervised = false;
         writable = false;
@@ -1448,7 +1448,7 @@ final class SimServer extends SimProcess {
             offline = true;
             disconnectReplicas();
         }
-        if (isRedis()) {
+        if (isRedis() && !(provisional && master)) {
             clearSource();
         }
         callback.complete(null);

@@ -78,7 +78,7 @@ record LiveSettings(
     }
 
     boolean isDrained() {
-        return minReplicas == DRAINED;
+        return minReplicas == DRAINED && maxLagSeconds > 0;
     }
 
     /**

@@ -234,6 +234,11 @@ public final class RedisEngine implements Engine {
     }
 
     @Override
+    public void fenceProvisionally(Duration timeout, GracePeriod gracePeriod) throws EngineException {
+        operations.fenceProvisionally(gracePeriod);
+    }
+
+    @Override
     public @Nullable Observation drain(Duration timeout) throws EngineException {
         requireComplete("disabling writes");
         // A failed drain enables writes again.

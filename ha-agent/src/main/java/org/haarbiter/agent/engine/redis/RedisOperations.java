@@ -31,6 +31,7 @@ final class RedisOperations {
 
     static final String[] STOP_REPLICATION = {"REPLICAOF", "127.0.0.1", "1"};
     private static final String[] UNPAUSE = {"CLIENT", "UNPAUSE"};
+    private static final String[] ROLE = {"INFO", "replication"};
 
     /** Disconnecting 9,000 clients took 190 ms of server time. No client can write meanwhile. */
     private static final long DISCONNECT_TIMEOUT_NANOS = 1_000_000_000;
@@ -48,11 +49,11 @@ final class RedisOperations {
     private static final int MAX_RECONNECTS = 3;
 
     /**
-     * The duration of a drain's pause; longer than a switchover takes. Writes are rejected by min-replicas-to-write,
+     * The pause of a drained primary, which lasts longer than a switch takes. Writes are rejected by min-replicas-to-write,
      * which Redis checks before a pause. Only a pause stops expiry, eviction and publishing, which would advance the
      * replication offset.
      */
-    private static final String PAUSE_MILLIS = "60000";
+    private static final String[] PAUSE = {"CLIENT", "PAUSE", "60000", "WRITE"};
 
     private final RedisSettings settings;
     private final RedisConnections connections;
@@ -127,14 +128,38 @@ final class RedisOperations {
     }
 
     void fence(GracePeriod gracePeriod) throws EngineException {
-        fence.run(this::demote, target -> disconnectAllClients(fenceConnection, target), gracePeriod);
+        fence.run(this::demote, target -> disconnectAllClients(fenceConnection, target, UNPAUSE), gracePeriod);
+    }
+
+    void fenceProvisionally(GracePeriod gracePeriod) throws EngineException {
+        fence.run(this::rejectWrites, target -> disconnectAllClients(fenceConnection, target, PAUSE), gracePeriod);
+    }
+
+    /**
+     * Gives a primary the settings of a drain, and returns true. It then sends its replicas nothing, so the masters do
+     * not take it for a serving primary. Any other server is {@linkplain #demote demoted}.
+     */
+    private boolean rejectWrites(RedisProcess target, long deadline, GracePeriod gracePeriod) throws RedisException {
+        ServerInfo info = probe.latestInfo();
+        if (info == null || info.primary()) {
+            // One round trip, so that a busy server executes it as soon as it resumes.
+            List<String[]> commands = List.of(drainCommand(probe.latestSettings()), ROLE, LiveSettings.COMMAND);
+            List<Object> replies = fenceConnection.withConnection(
+                    target, deadline, conn -> conn.exchange(deadline, gracePeriod, commands));
+            RedisConnection.check(replies.get(1));
+            if (replies.get(2) instanceof List<?>
+                    && LiveSettings.parse(replies.get(2)).isDrained()
+                    && ServerInfo.parse(RedisConnection.text(replies.get(1))).primary()) {
+                return true;
+            }
+        }
+        return demote(target, deadline, gracePeriod);
     }
 
     /** Makes the server a read-only replica. Returns true if it was a primary. */
     private boolean demote(RedisProcess target, long deadline, GracePeriod gracePeriod) throws RedisException {
         long start = System.nanoTime();
-        List<String[]> commands = List.of(
-                new String[] {"INFO", "replication"}, new String[] {"CONFIG", "SET", "replica-read-only", "yes"});
+        List<String[]> commands = List.of(ROLE, new String[] {"CONFIG", "SET", "replica-read-only", "yes"});
         List<Object> replies = fenceConnection.withConnection(
                 target, deadline, conn -> conn.exchange(deadline, gracePeriod, commands));
         RedisConnection.check(replies.get(0));
@@ -157,8 +182,10 @@ final class RedisOperations {
     /**
      * Disconnects the clients of a former primary, so that they discover the new one. Their writes are already
      * rejected.
+     *
+     * @param pause {@link #PAUSE} or {@link #UNPAUSE}
      */
-    private void disconnectAllClients(ReconnectingRedisConnection connection, RedisProcess target) {
+    private void disconnectAllClients(ReconnectingRedisConnection connection, RedisProcess target, String[] pause) {
         long start = System.nanoTime();
         long deadline = start + DISCONNECT_TIMEOUT_NANOS;
         try {
@@ -168,7 +195,7 @@ final class RedisOperations {
                 List<String[]> kills = ClientKiller.killAll(
                         RedisConnection.text(clientList), settings.agent().user(), connections.ownIds(), conn.id());
                 kills.add(new String[] {"CLIENT", "KILL", "TYPE", "pubsub"});
-                kills.add(UNPAUSE);
+                kills.add(pause);
                 // A client that has already disconnected yields an error reply.
                 long clients = 0;
                 for (Object reply : conn.exchange(deadline, kills)) {
@@ -220,7 +247,7 @@ final class RedisOperations {
     /** Stops replication and reads the position in one round trip, since the failover is waiting for that position. */
     private @Nullable Observation stopReplication(RedisProcess server, long deadline) throws RedisException {
         List<String[]> commands = new ArrayList<>();
-        commands.add(new String[] {"INFO", "replication"});
+        commands.add(ROLE);
         commands.add(STOP_REPLICATION);
         commands.addAll(RedisProbe.PROBE_COMMANDS);
         int generation = writability.generation();
@@ -229,7 +256,7 @@ final class RedisOperations {
             writability.markFenced(generation);
         }
         if (ServerInfo.parse(RedisConnection.text(replies.get(0))).primary()) {
-            disconnectAllClients(commandConnection, server);
+            disconnectAllClients(commandConnection, server, UNPAUSE);
         }
         return probe.toObservation(server, replies.subList(2, replies.size()));
     }
@@ -291,10 +318,9 @@ final class RedisOperations {
             return probe.toObservation(before.server(), before.responses());
         }
         LiveSettings config = before.config();
-        int maxLag = config.maxLagSeconds() == 0 ? LiveSettings.DEFAULT_MAX_LAG_SECONDS : config.maxLagSeconds();
         List<String[]> commands = new ArrayList<>();
-        commands.add(new String[] {"CLIENT", "PAUSE", PAUSE_MILLIS, "WRITE"});
-        commands.add(configSet(LiveSettings.DRAINED, maxLag, LiveSettings.NO_PINGS));
+        commands.add(PAUSE);
+        commands.add(drainCommand(config));
         commands.addAll(RedisProbe.PROBE_COMMANDS);
         try {
             List<Object> replies = commandConnection.withConnection(before.server(), deadline, conn -> {
@@ -318,6 +344,25 @@ final class RedisOperations {
                                             + ": a script or another long-running command is blocking the server; writes are enabled again")
                             : e);
         }
+    }
+
+    /**
+     * The command that makes a primary reject writes.
+     *
+     * @param config null if unknown. The command then has no effect if {@code min-replicas-max-lag} is 0
+     */
+    private static String[] drainCommand(@Nullable LiveSettings config) {
+        if (config != null && config.maxLagSeconds() == 0) {
+            return configSet(LiveSettings.DRAINED, LiveSettings.DEFAULT_MAX_LAG_SECONDS, LiveSettings.NO_PINGS);
+        }
+        return new String[] {
+            "CONFIG",
+            "SET",
+            "min-replicas-to-write",
+            Integer.toString(LiveSettings.DRAINED),
+            "repl-ping-replica-period",
+            Integer.toString(LiveSettings.NO_PINGS)
+        };
     }
 
     private static String[] configSet(int minReplicas, int maxLag, int pingSeconds) {
@@ -479,7 +524,7 @@ final class RedisOperations {
         if (sourceChanges) {
             // Also if it was already a replica: a client of the demoted primary may have reconnected before it learned
             // of the new one, and would stay connected.
-            disconnectAllClients(commandConnection, snapshot.server());
+            disconnectAllClients(commandConnection, snapshot.server(), UNPAUSE);
         }
     }
 

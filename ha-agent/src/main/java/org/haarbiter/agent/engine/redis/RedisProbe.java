@@ -289,6 +289,12 @@ final class RedisProbe extends RedisServerProbe {
         return latestInfo;
     }
 
+    /** The settings in the latest response; null before the first. Thread-safe. */
+    @Nullable
+    LiveSettings latestSettings() {
+        return lastSettings;
+    }
+
     /** Why the server rejects writes; null if it does not. */
     private @Nullable String rejectionReason(ServerInfo info, @Nullable LiveSettings config) {
         if (!info.primary()) {
