@@ -700,6 +700,11 @@ public final class AgentCore {
         return fencing.graceNanos(nowNanos);
     }
 
+    /** True if the goal names another member as the primary. Thread-safe. */
+    public boolean isReplacedIn(@Nullable Goal latest) {
+        return latest != null && fencing.isSecondWriter(latest);
+    }
+
     /**
      * The expiry of the lease under which the server may stay writable when the agent stops; {@link Long#MIN_VALUE} if
      * there is none.

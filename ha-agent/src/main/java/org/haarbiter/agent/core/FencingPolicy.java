@@ -163,7 +163,8 @@ final class FencingPolicy {
         return rejectsAgent(server) ? server.withWritable(false) : server;
     }
 
-    private boolean isSecondWriter(Goal goal) {
+    /** True if the goal names another member as the primary. Thread-safe. */
+    boolean isSecondWriter(Goal goal) {
         String primary = goal.stamp().primary();
         return goal.role() != TargetRole.OBSERVE && !primary.isEmpty() && !primary.equals(member);
     }

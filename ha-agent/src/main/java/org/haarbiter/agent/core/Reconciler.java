@@ -405,6 +405,10 @@ final class Reconciler {
             fencing = true;
             return fence;
         }
+        if (lastStep instanceof Step.Fence && goal != null && lease.allows(goal.epoch(), nowNanos)) {
+            // A fence that has failed is not retried under a lease, so no later step may clear its failure.
+            failure = null;
+        }
         if (goal == null || !server.state().acceptsCommands() || !heartbeats.isGoalForCurrentProcess()) {
             return null;
         }

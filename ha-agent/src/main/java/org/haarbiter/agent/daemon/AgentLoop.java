@@ -1,5 +1,6 @@
 package org.haarbiter.agent.daemon;
 
+import org.haarbiter.agent.engine.GracePeriod;
 import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.Future;
 import java.nio.file.Path;
@@ -101,6 +102,7 @@ public final class AgentLoop implements AutoCloseable {
     private final WatchdogReporter watchdog;
     private final @Nullable VirtualIpHolder virtualIps;
     private final ReplyGateHolder replyGate;
+    private final GracePeriod gracePeriod;
     private volatile boolean probed;
     private volatile boolean closed;
     private volatile @Nullable Failure lastFailure;
@@ -208,6 +210,8 @@ public final class AgentLoop implements AutoCloseable {
         this.watchdog = watchdog;
         this.virtualIps = virtualIps;
         this.replyGate = replyGate;
+        GracePeriod untilDeadline = this::graceNanos;
+        this.gracePeriod = untilDeadline.orElse(() -> !core.isReplacedIn(latestGoal) && replyGate.withholdReplies());
         this.probeExecutor = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-probe"));
         this.commandExecutor = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-command"));
         this.fenceExecutor = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-fence"));
@@ -721,9 +725,9 @@ public final class AgentLoop implements AutoCloseable {
     private void fence(Step.Fence step) throws EngineException {
         Duration timeout = Duration.ofMillis(timing.fenceTimeoutMillis());
         if (step.provisional()) {
-            engine.fenceProvisionally(timeout, this::graceNanos);
+            engine.fenceProvisionally(timeout, gracePeriod);
         } else {
-            engine.fence(timeout, this::graceNanos);
+            engine.fence(timeout, gracePeriod);
         }
     }
 

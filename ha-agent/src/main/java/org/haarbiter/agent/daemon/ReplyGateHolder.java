@@ -1,5 +1,6 @@
 package org.haarbiter.agent.daemon;
 
+import java.util.concurrent.TimeoutException;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -30,18 +31,24 @@ import org.slf4j.LoggerFactory;
  * promotion and each fence, and holds at most one periodic check.
  *
  * <p>The gate of a paused host closes before the lease ends. The agent releases withheld replies only while writes are
- * allowed. A gate outlives the agent only after an exit that counts as a failure, so that the stop hook runs.
+ * allowed. It discards them once the server is fenced, by a reset of all connections, unless a lease follows at once.
+ * A gate outlives the agent only after an exit that counts as a failure, so that the stop hook runs.
  */
 final class ReplyGateHolder {
     private static final Logger LOG = LoggerFactory.getLogger(ReplyGateHolder.class);
     private static final long LOOKUP_TIMEOUT_NANOS = 500_000_000;
     private static final int RENEWALS_PER_SHORT_TIMEOUT = 4;
+    private static final long SHUT_TIMEOUT_MILLIS = 200;
     private static final long CHECK_INTERVAL_NANOS = 5_000_000_000L;
 
     private final HostPort address;
     private final List<InetAddress> virtualIps;
     private final ReplyGate.Timeouts timeouts;
     private final long renewalIntervalNanos;
+
+    /** How long a fenced server's replies wait for a lease. Their discarding also closes the replication links. */
+    private final long discardDelayNanos;
+
     /** With less of the lease left, the long timeout could outlast it. */
     private final long minLongLeaseNanos;
 
@@ -56,7 +63,16 @@ final class ReplyGateHolder {
     private long renewedNanos;
     private boolean longTimeout = true;
     private long dueNanos = Long.MAX_VALUE;
+
+    /** True if the server may have a closed gate that is not renewed: an earlier agent's, or one from before a fence. */
     private boolean mayHaveLeftover = true;
+
+    /** When the replies behind that gate are discarded; {@link Long#MAX_VALUE} until the server is fenced. */
+    private long discardNanos = Long.MAX_VALUE;
+
+    /** The result of {@link #shut} for that gate; null if it was not shut. */
+    private @Nullable Future<Boolean> shutting;
+
     private long checkedNanos;
     private Future<?> check = CompletableFuture.completedFuture(null);
 
@@ -70,6 +86,7 @@ final class ReplyGateHolder {
         long longMillis = (long) timing.minLeaseMillis() - Math.max(budgetMillis, 2 * intervalMillis);
         this.timeouts = new ReplyGate.Timeouts(longMillis, budgetMillis);
         this.renewalIntervalNanos = TimeUnit.MILLISECONDS.toNanos(budgetMillis) / RENEWALS_PER_SHORT_TIMEOUT;
+        this.discardDelayNanos = TimeUnit.MILLISECONDS.toNanos(2L * intervalMillis);
         this.minLongLeaseNanos = TimeUnit.MILLISECONDS.toNanos(longMillis + intervalMillis / 2 - budgetMillis);
     }
 
@@ -81,21 +98,22 @@ final class ReplyGateHolder {
      */
     synchronized void update(boolean writable, WriteStatus writes, long leaseNanos, long nowNanos) {
         dueNanos = Long.MAX_VALUE;
-        if (executor.isShutdown() || (mayHaveLeftover && writes == WriteStatus.UNCONFIRMED)) {
+        if (executor.isShutdown()) {
             return;
         }
-        if (mayHaveLeftover) {
-            mayHaveLeftover = false;
-            executor.execute(() -> removeLeftover(address, writes == WriteStatus.STOPPED));
-        }
         boolean allowed = writes == WriteStatus.ALLOWED;
+        if (wanted && !writable && !allowed && mayHaveClosed(nowNanos)) {
+            abandonGate();
+        }
+        if (mayHaveLeftover && !releaseLeftover(writes, nowNanos)) {
+            return;
+        }
         if (writable != wanted) {
-            boolean discardReplies = !allowed && mayHaveClosed(nowNanos);
             wanted = writable;
             renewedNanos = nowNanos;
             checkedNanos = nowNanos;
             longTimeout = true;
-            executor.execute(writable ? this::install : () -> remove(discardReplies));
+            executor.execute(writable ? this::install : this::remove);
             return;
         }
         if (!writable || !allowed) {
@@ -106,6 +124,67 @@ final class ReplyGateHolder {
             check = executor.submit(this::installIfMissing);
         }
         renew(leaseNanos >= minLongLeaseNanos, nowNanos);
+    }
+
+    private void abandonGate() {
+        wanted = false;
+        mayHaveLeftover = true;
+        executor.execute(this::endRenewals);
+    }
+
+    /** Removes the gate once it is known what must become of the replies behind it. Returns false until then. */
+    private boolean releaseLeftover(WriteStatus writes, long nowNanos) {
+        discardNanos =
+                writes == WriteStatus.STOPPED ? Math.min(discardNanos, nowNanos + discardDelayNanos) : Long.MAX_VALUE;
+        if (writes != WriteStatus.ALLOWED && nowNanos < discardNanos) {
+            dueNanos = discardNanos;
+            return false;
+        }
+        mayHaveLeftover = false;
+        discardNanos = Long.MAX_VALUE;
+        shutting = null;
+        executor.execute(() -> removeLeftover(address, writes == WriteStatus.STOPPED));
+        return true;
+    }
+
+    /** See {@link org.haarbiter.agent.engine.GracePeriod#withholdReplies}. {@link #update} ends that. Thread-safe. */
+    boolean withholdReplies() {
+        Future<Boolean> result;
+        synchronized (this) {
+            if (executor.isShutdown()) {
+                return false;
+            }
+            abandonGate();
+            Future<Boolean> earlier = shutting;
+            // A reload of the firewall may have deleted the table.
+            result = executor.submit(
+                    () -> (earlier != null && earlier.get() && findTable(address) != null) || shut(address, virtualIps));
+            shutting = result;
+        }
+        try {
+            return result.get(SHUT_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        } catch (ExecutionException | TimeoutException e) {
+            LOG.warn("cannot withhold the replies of {}: {}", address, ErrorText.of(e));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        return false;
+    }
+
+    /** Closes the server's gate until an agent removes it; false if the server cannot have one. May block. */
+    static boolean shut(HostPort address, List<InetAddress> virtualIps) {
+        try (ConnectionReset connections = new ConnectionReset(address)) {
+            InetSocketAddress local = resolve(address);
+            if (!canGate(local) || connections.unavailable() != null) {
+                return false;
+            }
+            ReplyGate.shut(local, virtualIps);
+            LOG.warn("withholding the replies of {} until it is fenced or confirmed as the primary", address);
+            return true;
+        } catch (IOException e) {
+            LOG.warn("cannot withhold the replies of {}: {}", address, ErrorText.of(e));
+            return false;
+        }
     }
 
     private void renew(boolean useLongTimeout, long nowNanos) {
@@ -122,7 +201,7 @@ final class ReplyGateHolder {
                 // A gate that cannot be opened again would cut the clients off.
                 executor.execute(() -> {
                     logFailure("cannot send a datagram to " + address + ": " + ErrorText.of(e));
-                    remove(false);
+                    remove();
                 });
             }
         }
@@ -171,7 +250,7 @@ final class ReplyGateHolder {
             }
         } catch (IOException e) {
             logFailure(ErrorText.of(e));
-            remove(false);
+            remove();
         }
     }
 
@@ -185,6 +264,10 @@ final class ReplyGateHolder {
         if (gate == null) {
             install();
         }
+    }
+
+    private void remove() {
+        remove(false);
     }
 
     /** Returns false if the gate is still there. */

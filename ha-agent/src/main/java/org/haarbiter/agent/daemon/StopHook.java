@@ -1,5 +1,7 @@
 package org.haarbiter.agent.daemon;
 
+import org.haarbiter.common.model.HostPort;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
@@ -84,6 +86,11 @@ final class StopHook {
         KillFile kills = new KillFile(settings.stateDirectory());
         engine.onKill(kill ->
                 kills.record(System.currentTimeMillis(), kill.reason(), "its agent had failed, and " + kill.detail()));
+        AtomicBoolean withheld = new AtomicBoolean();
+        BooleanSupplier withholding = () -> {
+            withheld.set(withholdReplies(settings, agentStarted));
+            return withheld.get();
+        };
         boolean safe = fence(
                 engine,
                 MarkerFile.replication(settings.stateDirectory()),
@@ -91,15 +98,26 @@ final class StopHook {
                 Duration.ofMillis(settings.timing().fenceBudgetMillis()),
                 timeout,
                 lease,
-                agentStarted);
+                withholding,
+                () -> withheld.get() || agentStarted.getAsBoolean());
         if (!agentStarted.getAsBoolean()) {
             VirtualIpHolder.removeLeftovers(settings);
-            if (safe) {
+            if (safe && !withheld.get()) {
                 ReplyGateHolder.removeLeftover(settings.identity().address(), true);
             }
         }
         kills.awaitWritten();
         return safe;
+    }
+
+    /** See {@link GracePeriod#withholdReplies}. An agent removes only a gate that it finds when it starts. */
+    private static boolean withholdReplies(AgentSettings settings, BooleanSupplier agentStarted) {
+        HostPort address = settings.identity().address();
+        boolean shut = !agentStarted.getAsBoolean() && ReplyGateHolder.shut(address, settings.virtualIps());
+        if (shut && agentStarted.getAsBoolean()) {
+            ReplyGateHolder.removeLeftover(address, false);
+        }
+        return shut || agentStarted.getAsBoolean();
     }
 
     /**
@@ -175,7 +193,8 @@ final class StopHook {
      * @param fenceTimeout the timeout for one fence attempt
      * @param timeout how long the hook keeps retrying
      * @param lease the lease that the server is known to have; null for none
-     * @param agentStarted true once another agent enforces the lease
+     * @param withholding see {@link GracePeriod#withholdReplies}
+     * @param leftToAgent true once another agent enforces the lease, or the server's replies are withheld until one does
      * @return true if the server is known not to accept writes, or needs no fence
      */
     static boolean fence(
@@ -185,7 +204,8 @@ final class StopHook {
             Duration fenceTimeout,
             Duration timeout,
             @Nullable HandedOverLease lease,
-            BooleanSupplier agentStarted) {
+            BooleanSupplier withholding,
+            BooleanSupplier leftToAgent) {
         if (!engine.capabilities().protocol().usesLeases()) {
             LOG.info("leaving the server unchanged: its own cluster elects the primary");
             return true;
@@ -200,8 +220,8 @@ final class StopHook {
             Observation observation = engine.observe(nextProbeTimeout);
             nextProbeTimeout = probeTimeout;
             acksOff |= observation.showsAcksOff();
-            if (agentStarted.getAsBoolean()) {
-                LOG.info("leaving the server to the agent that has started");
+            if (leftToAgent.getAsBoolean()) {
+                LOG.info("leaving the server to the next agent");
                 return true;
             }
             if (observation.state() == ServerState.DEAD || observation.state() == ServerState.STARTING) {
@@ -233,9 +253,13 @@ final class StopHook {
                 return true;
             }
             try {
-                engine.fenceProvisionally(fenceTimeout, grace(allowsSlowFence(engine, observation), acksOff, lease, start));
+                engine.fenceProvisionally(fenceTimeout, grace(allowsSlowFence(engine, observation), acksOff, lease, start).orElse(withholding));
                 fenced = true;
             } catch (EngineException e) {
+                if (leftToAgent.getAsBoolean()) {
+                    LOG.warn("leaving the server to the next agent: {}", e.getMessage());
+                    return true;
+                }
                 fenced = false;
                 problem = e.getMessage() + (observation.detail().isEmpty() ? "" : "; " + observation.detail());
             }

@@ -1,5 +1,7 @@
 package org.haarbiter.agent.engine;
 
+import java.util.function.BooleanSupplier;
+
 /** The time that a server that is slow to fence has left before it must be killed. */
 @FunctionalInterface
 public interface GracePeriod {
@@ -9,4 +11,30 @@ public interface GracePeriod {
 
     /** The time left, in ns; 0 if there is none. May grow during a fence if the lease is renewed. Thread-safe. */
     long remainingNanos();
+
+    /**
+     * Asks for the alternative to a kill: the kernel withholds all that the server sends to other hosts, until it is
+     * fenced or confirmed as the primary. May block briefly. Thread-safe.
+     *
+     * @return false if that is impossible, or if the server has a successor, which makes its data dispensable
+     */
+    default boolean withholdReplies() {
+        return false;
+    }
+
+    /** This grace period, with that implementation of {@link #withholdReplies}. */
+    default GracePeriod orElse(BooleanSupplier withholding) {
+        GracePeriod time = this;
+        return new GracePeriod() {
+            @Override
+            public long remainingNanos() {
+                return time.remainingNanos();
+            }
+
+            @Override
+            public boolean withholdReplies() {
+                return withholding.getAsBoolean();
+            }
+        };
+    }
 }

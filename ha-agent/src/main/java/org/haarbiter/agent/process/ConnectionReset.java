@@ -53,6 +53,8 @@ public final class ConnectionReset implements AutoCloseable {
     private static final int HEADER_BYTES = 16;
     private static final int REQUEST_BYTES = HEADER_BYTES + 56;
     private static final int ID_BYTES = 48;
+    private static final int LOCAL_ADDRESS_OFFSET = 4;
+    private static final int REMOTE_ADDRESS_OFFSET = 20;
     private static final int INODE_OFFSET = 68;
     private static final int RETRANSMISSIONS_OFFSET = 3;
     private static final int TIMER_OFFSET = 2;
@@ -237,6 +239,38 @@ public final class ConnectionReset implements AutoCloseable {
             }
         };
         resetCollected(collector, "the connections at " + local.getHostAddress());
+    }
+
+    /**
+     * Resets the connections that other processes of this host have opened to the server's address, at their end. Does
+     * nothing if connections cannot be reset.
+     */
+    public synchronized void resetLocalClients() {
+        if (unavailable != null || fd < 0) {
+            return;
+        }
+        Set<Integer> own;
+        try {
+            own = SocketTable.descriptors((int) ProcessHandle.current().pid()).keySet();
+        } catch (IOException e) {
+            LOG.warn("cannot reset the server's local clients: {}", ErrorText.of(e));
+            return;
+        }
+        IntConsumer collector = offset -> {
+            byte family = inBytes.get(offset);
+            int inode = inBytes.getInt(offset + INODE_OFFSET);
+            inBytes.get(offset + 4, id);
+            byte[] remote = new byte[localAddress.length];
+            readAddress(family, REMOTE_ADDRESS_OFFSET, remote);
+            // A closed socket has no inode. It may still be delivering an earlier agent's fence.
+            if (remotePort(offset) == port
+                    && inode != 0
+                    && !own.contains(inode)
+                    && Arrays.stream(addresses).anyMatch(address -> Arrays.equals(address, remote))) {
+                add(family);
+            }
+        };
+        resetCollected(collector, "the server's local clients");
     }
 
     /** Offers every open connection to the collector, and resets those that it {@linkplain #add adds}. */
@@ -573,13 +607,18 @@ public final class ConnectionReset implements AutoCloseable {
     }
 
     private void readLocalAddress(byte family) {
+        readAddress(family, LOCAL_ADDRESS_OFFSET, localAddress);
+    }
+
+    /** Copies an address from {@link #id}, in its IPv6 form. */
+    private void readAddress(byte family, int idOffset, byte[] address) {
         if (family == AF_INET) {
-            Arrays.fill(localAddress, (byte) 0);
-            localAddress[10] = (byte) 0xff;
-            localAddress[11] = (byte) 0xff;
-            System.arraycopy(id, 4, localAddress, 12, 4);
+            Arrays.fill(address, (byte) 0);
+            address[10] = (byte) 0xff;
+            address[11] = (byte) 0xff;
+            System.arraycopy(id, idOffset, address, 12, 4);
         } else {
-            System.arraycopy(id, 4, localAddress, 0, 16);
+            System.arraycopy(id, idOffset, address, 0, 16);
         }
     }
 

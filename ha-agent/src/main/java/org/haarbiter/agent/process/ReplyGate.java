@@ -42,7 +42,10 @@ import java.util.stream.Stream;
  * <p>Only an agent or its stop hook opens a closed gate. It withholds replication too, so the server may have been
  * replaced meanwhile. A table that is restored from saved rules must not cut a server off, though. The chain
  * {@code first_packet} therefore deletes the source port of its first packet from {@code armed}. Its counter is not
- * saved, and in a table that has an agent, that packet is a renewal. Thread-safe.
+ * saved, and in a table that has an agent, that packet is a renewal.
+ *
+ * <p>{@link #shut} replaces the table with one that has only the last rule, without its conditions on the sets.
+ * Thread-safe.
  */
 public final class ReplyGate implements Closeable {
     private static final int AF_NETLINK = 16;
@@ -125,6 +128,18 @@ public final class ReplyGate implements Closeable {
         }
     }
 
+    /**
+     * Installs a gate that stays closed until it is replaced or removed, in place of any that the server has.
+     *
+     * @throws IOException as the constructor does
+     */
+    public static void shut(InetSocketAddress server, List<InetAddress> virtualIps) throws IOException {
+        byte[] table = table(server);
+        List<byte[]> rules =
+                replies(server, virtualIps).stream().map(ReplyGate::dropping).toList();
+        commit(deletion(server), create(NEW_TABLE, table), outputChain(table), outputRules(table, rules));
+    }
+
     /** True if any process has installed a gate for this server. False without the privileges to find out. */
     public static boolean exists(InetSocketAddress server) {
         return request(message(GET_TABLE, REQUEST, FAMILY_INET, table(server))) == 0;
@@ -186,11 +201,6 @@ public final class ReplyGate implements Closeable {
     }
 
     private static byte[] creation(InetSocketAddress server, List<InetAddress> virtualIps, Timeouts timeouts) {
-        byte[] key = ByteBuffer.allocate(2).putShort((short) server.getPort()).array();
-        byte[] loopback = ByteBuffer.allocate(2)
-                .order(ByteOrder.nativeOrder())
-                .putShort(LOOPBACK)
-                .array();
         byte[] table = table(server);
         byte[] sourcePort = load(TRANSPORT_HEADER, 0, 2);
         byte[] destinationPort = load(TRANSPORT_HEADER, 2, 2);
@@ -201,54 +211,68 @@ public final class ReplyGate implements Closeable {
 
         byte[] renewal = join(
                 isFrom(server.getAddress()),
-                meta(META_OUTPUT_TYPE),
-                compare(true, loopback),
+                isLoopback(true),
                 meta(META_PROTOCOL),
                 compare(true, UDP),
                 destinationPort,
-                compare(true, key));
+                compare(true, port(server)));
         byte[] length = load(TRANSPORT_HEADER, 4, 2);
         List<byte[]> rules = new ArrayList<>(List.of(
                 join(renewal, firstPacket),
                 join(renewal, change(SET_UPDATE, OPEN_SHORT), change(SET_UPDATE, ARMED)),
                 join(renewal, length, compare(true, LONG_RENEWAL), destinationPort, change(SET_UPDATE, OPEN_LONG)),
                 join(renewal, length, compare(false, LONG_RENEWAL), destinationPort, change(SET_DELETE, OPEN_LONG))));
-        for (InetAddress address : Stream.concat(Stream.of(server.getAddress()), virtualIps.stream())
-                .toList()) {
-            byte[] reply =
-                    join(isFrom(address), meta(META_PROTOCOL), compare(true, TCP), sourcePort, compare(true, key));
+        for (byte[] reply : replies(server, virtualIps)) {
             byte[] hasData = join(hasTcpFlag(TCP_PSH, true), sourcePort);
             for (String open : List.of(OPEN_LONG, OPEN_SHORT)) {
                 rules.add(join(reply, hasData, isIn(open, true), change(SET_UPDATE, open)));
             }
             byte[] closed = join(reply, isIn(OPEN_LONG, false), isIn(OPEN_SHORT, false));
             rules.add(join(closed, firstPacket));
-            // The agent's own connection is local, and a reset must reach the client.
-            rules.add(join(
-                    closed,
-                    isIn(ARMED, true),
-                    hasTcpFlag(TCP_RST, false),
-                    meta(META_OUTPUT_TYPE),
-                    compare(false, loopback),
-                    verdict(number(1, VERDICT_DROP))));
+            rules.add(dropping(join(closed, isIn(ARMED, true))));
         }
         return join(
                 create(NEW_TABLE, table),
-                // The name, the hook with its priority, and the type.
-                create(
-                        NEW_CHAIN,
-                        table,
-                        text(3, CHAIN),
-                        nested(4, number(1, HOOK_OUTPUT), number(2, 0)),
-                        text(7, "filter")),
+                outputChain(table),
                 set(table, OPEN_LONG, timeouts.longMillis()),
                 set(table, OPEN_SHORT, timeouts.shortMillis()),
                 set(table, ARMED, 0),
                 create(NEW_CHAIN, table, text(3, FIRST_PACKET_CHAIN)),
                 create(NEW_RULE, table, text(2, FIRST_PACKET_CHAIN), nested(4, disarm)),
-                join(rules.stream()
-                        .map(rule -> create(NEW_RULE, table, text(2, CHAIN), nested(4, rule)))
-                        .toArray(byte[][]::new)));
+                outputRules(table, rules));
+    }
+
+    /** The condition REPLY for each address. It leaves the source port in the register. */
+    private static List<byte[]> replies(InetSocketAddress server, List<InetAddress> virtualIps) {
+        return Stream.concat(Stream.of(server.getAddress()), virtualIps.stream())
+                .map(address -> join(
+                        isFrom(address),
+                        meta(META_PROTOCOL),
+                        compare(true, TCP),
+                        load(TRANSPORT_HEADER, 0, 2),
+                        compare(true, port(server))))
+                .toList();
+    }
+
+    /** The agent's own connection is local, and a reset must reach the client. */
+    private static byte[] dropping(byte[] condition) {
+        return join(condition, hasTcpFlag(TCP_RST, false), isLoopback(false), verdict(number(1, VERDICT_DROP)));
+    }
+
+    private static byte[] outputChain(byte[] table) {
+        // The name, the hook with its priority, and the type.
+        return create(
+                NEW_CHAIN, table, text(3, CHAIN), nested(4, number(1, HOOK_OUTPUT), number(2, 0)), text(7, "filter"));
+    }
+
+    private static byte[] outputRules(byte[] table, List<byte[]> rules) {
+        return join(rules.stream()
+                .map(rule -> create(NEW_RULE, table, text(2, CHAIN), nested(4, rule)))
+                .toArray(byte[][]::new));
+    }
+
+    private static byte[] port(InetSocketAddress server) {
+        return ByteBuffer.allocate(Short.BYTES).putShort((short) server.getPort()).array();
     }
 
     /** A set of ports, which never expire if the timeout is 0. */
@@ -276,6 +300,11 @@ public final class ReplyGate implements Closeable {
                 compare(true, ipv4 ? FAMILY_IPV4 : FAMILY_IPV6),
                 load(NETWORK_HEADER, ipv4 ? 12 : 8, ip.length),
                 compare(true, ip));
+    }
+
+    private static byte[] isLoopback(boolean loopback) {
+        ByteBuffer type = ByteBuffer.allocate(Short.BYTES).order(ByteOrder.nativeOrder());
+        return join(meta(META_OUTPUT_TYPE), compare(loopback, type.putShort(LOOPBACK).array()));
     }
 
     private static byte[] load(int header, int offset, int length) {

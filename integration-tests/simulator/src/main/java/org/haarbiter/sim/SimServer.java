@@ -774,7 +774,7 @@ final class SimServer extends SimProcess {
                     && connection.replica.incarnation() != connection.replicaIncarnation;
             if (connection.toReplica.broken) {
                 dumps.remove(connection);
-            } else {
+            } else if (!(isRedis() && master && !writable)) {
                 network.sendOnStream(
                         name,
                         connection.replica.name,

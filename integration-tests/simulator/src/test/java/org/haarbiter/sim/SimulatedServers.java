@@ -72,7 +72,7 @@ final class SimulatedServers implements AssumptionContract.Servers {
 
     @Override
     public void fencePrimary() {
-        primary.fence(SUCCEEDS);
+        primary.fence(false, SUCCEEDS);
     }
 
     @Override

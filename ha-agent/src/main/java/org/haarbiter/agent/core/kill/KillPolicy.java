@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
  * reason                 | requested by                          | the gentler means that have failed
  * -----------------------+---------------------------------------+--------------------------------------------------
  * FENCE_TIMEOUT          | FenceRunner, RedisFence and           | read-only mode and the disconnection of clients,
- *                        | ElasticsearchOperations               | retried until FencingPolicy's deadline
+ *                        | ElasticsearchOperations               | retried until FencingPolicy's deadline; for Redis
+ *                        |                                       | without a successor, the withholding of replies
  * UNACKNOWLEDGED_COMMITS | ServerStarter, for a replaced primary | none exists: ending their wait would commit them
  *                        | ShutdownGuard                         | the reset of the clients' connections
  * DEADLOCK               | MysqlWaitingCommits                   | none exists: the server ignores KILL and SET

@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.redis;
 
+import org.haarbiter.agent.process.ConnectionReset;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
@@ -13,7 +14,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Repeats a command that stops writes until it succeeds, and kills a server that does not comply in time. Thread-safe.
+ * Repeats a command that stops writes until it succeeds. A server that does not comply in time may have the only copy
+ * of its data, so it is killed only if its replies cannot be withheld. Thread-safe.
  */
 final class RedisFence {
     private static final Logger LOG = LoggerFactory.getLogger(RedisFence.class);
@@ -32,6 +34,9 @@ final class RedisFence {
 
     private static final long POLL_NANOS = 500_000;
 
+    /** The part of the grace period that is left for withholding the replies, which takes longer than a kill. */
+    private static final long WITHHOLDING_NANOS = 200_000_000;
+
     /** One idempotent attempt to stop writes, on the fence connection. */
     @FunctionalInterface
     interface Command {
@@ -45,6 +50,7 @@ final class RedisFence {
     private final ServerMonitor<RedisProcess> monitor;
     private final WritabilityTracker writability;
     private final ExitHandler exitHandler;
+    private final ConnectionReset connectionReset;
     private final ReconnectingRedisConnection fenceConnection;
 
     /** The caller keeps the connection open, because a server at {@code maxclients} accepts no new one. */
@@ -52,11 +58,13 @@ final class RedisFence {
             RedisConnections connections,
             ServerMonitor<RedisProcess> monitor,
             ExitHandler exitHandler,
+            ConnectionReset connectionReset,
             ReconnectingRedisConnection fenceConnection) {
         this.connections = connections;
         this.monitor = monitor;
         this.writability = monitor.writability();
         this.exitHandler = exitHandler;
+        this.connectionReset = connectionReset;
         this.fenceConnection = fenceConnection;
     }
 
@@ -65,7 +73,7 @@ final class RedisFence {
      *
      * @param onDemoted runs after the fence if the command returned true
      * @throws EngineException if the process is unknown or cannot be killed, or if the command fails on a server that
-     *     is read-only anyway
+     *     is read-only anyway or whose replies are withheld
      */
     void run(Command command, Consumer<RedisProcess> onDemoted, GracePeriod gracePeriod) throws EngineException {
         RedisProcess target = monitor.requireKnown("fencing");
@@ -89,28 +97,19 @@ final class RedisFence {
 
     /**
      * Sends the commands that enable writes, right after the caller has checked the lease. They are not resent after a
-     * connection loss, which that check would not cover. A server that does not respond is killed, because it might run
-     * them after the lease expires.
+     * connection loss, which that check would not cover.
      *
-     * @throws EngineException if that kill fails
+     * @param undo follows them if the server does not respond, because it might run them after the lease has expired
+     *     and a fence has succeeded
      */
-    void lift(ReconnectingRedisConnection connection, RedisProcess target, List<String[]> commands, long deadline)
-            throws RedisException, EngineException {
-        AtMostOnce attempt = new AtMostOnce(commands, deadline);
-        try {
-            connection.withConnection(target, deadline, attempt);
-        } catch (RedisException e) {
-            if (attempt.tried
-                    && e.kind() == RedisException.Kind.NO_RESPONSE
-                    && target.process().pollExit() == null) {
-                exitHandler.kill(
-                        target.process(),
-                        new KillRequest.FenceTimeout(
-                                "a command to enable writes timed out, and might be executed after the lease expires",
-                                false));
-            }
-            throw e;
-        }
+    void lift(
+            ReconnectingRedisConnection connection,
+            RedisProcess target,
+            List<String[]> commands,
+            String[] undo,
+            long deadline)
+            throws RedisException {
+        connection.withConnection(target, deadline, new AtMostOnce(commands, undo, deadline));
     }
 
     /**
@@ -129,11 +128,13 @@ final class RedisFence {
      */
     private static final class AtMostOnce implements ReconnectingRedisConnection.Callback<List<Object>> {
         private final List<String[]> commands;
+        private final String[] undo;
         private final long deadline;
         private boolean tried;
 
-        AtMostOnce(List<String[]> commands, long deadline) {
+        AtMostOnce(List<String[]> commands, String[] undo, long deadline) {
             this.commands = commands;
+            this.undo = undo;
             this.deadline = deadline;
         }
 
@@ -143,39 +144,68 @@ final class RedisFence {
                 throw RedisException.lost("the connection was lost while a command to enable writes was in flight");
             }
             tried = true;
-            return connection.run(deadline, commands);
+            try {
+                return connection.run(deadline, commands);
+            } catch (RedisException e) {
+                if (e.kind() == RedisException.Kind.NO_RESPONSE) {
+                    connection.send(List.<String[]>of(undo));
+                }
+                throw e;
+            }
         }
     }
 
     private boolean fenceOrKill(Command command, RedisProcess target, GracePeriod gracePeriod) throws EngineException {
-        String reason;
         int generation = writability.generation();
+        boolean demoted;
+        try {
+            try {
+                demoted = repeat(command, target, () -> Math.max(0, gracePeriod.remainingNanos() - WITHHOLDING_NANOS));
+            } catch (RedisException e) {
+                if (target.process().pollExit() == null && !writability.isFenced() && gracePeriod.withholdReplies()) {
+                    connectionReset.resetLocalClients();
+                    throw new EngineException(
+                            "the server does not obey its fence, so its replies are withheld: " + e.getMessage(), e);
+                }
+                if (gracePeriod.remainingNanos() == 0) {
+                    throw e;
+                }
+                demoted = repeat(command, target, gracePeriod);
+            }
+        } catch (RedisException e) {
+            if (target.process().pollExit() != null) {
+                exitHandler.recheck();
+                return false;
+            }
+            exitHandler.kill(
+                    target.process(),
+                    new KillRequest.FenceTimeout(
+                            "it could not be fenced before another member may become writable: " + e.getMessage(),
+                            writability.isFenced()));
+            return false;
+        }
+        writability.markFenced(generation);
+        return demoted;
+    }
+
+    /** Repeats the command while the process is alive and grace time remains, and then throws the last error. */
+    private boolean repeat(Command command, RedisProcess target, GracePeriod gracePeriod) throws RedisException {
         GracePeriod whileAlive = () -> target.process().pollExit() == null ? gracePeriod.remainingNanos() : 0;
-        do {
+        while (true) {
             try {
                 // The connection is usually open. If this process has just started, the login time must not count
                 // against the server's fence timeout.
                 fenceConnection.prepare(target, System.nanoTime() + LOGIN_NANOS);
-                boolean demoted = stopWritesWithRetry(command, target, whileAlive);
-                writability.markFenced(generation);
-                return demoted;
+                return stopWritesWithRetry(command, target, whileAlive);
             } catch (RedisException e) {
-                if (target.process().pollExit() != null) {
-                    exitHandler.recheck();
-                    return false;
-                }
-                reason = String.valueOf(e.getMessage());
                 if (e.kind() != RedisException.Kind.NO_RESPONSE) {
                     LockSupport.parkNanos(RETRY_NANOS);
                 }
+                if (whileAlive.remainingNanos() == 0) {
+                    throw e;
+                }
             }
-        } while (gracePeriod.remainingNanos() > 0);
-        exitHandler.kill(
-                target.process(),
-                new KillRequest.FenceTimeout(
-                        "it could not be fenced before another member may become writable: " + reason,
-                        writability.isFenced()));
-        return false;
+        }
     }
 
     /**
@@ -217,12 +247,12 @@ final class RedisFence {
             ReconnectingRedisConnection connection, RedisProcess target, RedisException busy, long deadline)
             throws RedisException {
         String kind = String.valueOf(busy.getMessage()).contains("FUNCTION KILL") ? "FUNCTION" : "SCRIPT";
-        LOG.warn("killing a client's script: {}", busy.getMessage());
         Object reply = connection
                 .exchange(target, deadline, new String[] {kind, "KILL"})
                 .get(0);
         if (!RedisConnection.text(reply).startsWith("NOTBUSY")) {
             RedisConnection.check(reply);
+            LOG.warn("killed a client's script: {}", busy.getMessage());
         }
         while (true) {
             Object response = connection

@@ -90,7 +90,7 @@ final class RedisOperations {
         this.connectionReset = connectionReset;
         this.commandConnection = commandConnection;
         this.fenceConnection = fenceConnection;
-        this.fence = new RedisFence(connections, monitor, exitHandler, fenceConnection);
+        this.fence = new RedisFence(connections, monitor, exitHandler, connectionReset, fenceConnection);
     }
 
     /** The server's state as read by a command. */
@@ -410,6 +410,7 @@ final class RedisOperations {
                     commandConnection,
                     snapshot.server(),
                     List.of(replica ? new String[] {"REPLICAOF", "NO", "ONE"} : configCommand, UNPAUSE),
+                    drainCommand(snapshot.config()),
                     deadline);
         } catch (RedisException e) {
             throw toEngineException(operation, e);
