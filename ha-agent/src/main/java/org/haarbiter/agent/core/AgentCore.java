@@ -79,6 +79,10 @@ public final class AgentCore {
 
     private String errantTransactions = "";
     private boolean stopping;
+
+    /** The ID of the restart lease that this agent has requested; 0 for none. */
+    private long requestedRestartId;
+
     private boolean successorReady;
     private long watchdogLeaseMillis;
     private String logTruncation = "";
@@ -124,7 +128,13 @@ public final class AgentCore {
         this.heartbeats = new HeartbeatTracker(session, AgentTimeouts.nanos(timeouts.leaseMillis()));
         this.lease = new WriteLease(timeouts);
         this.fencing = new FencingPolicy(
-                identity.member(), timeouts, capabilities, lease, knownEpoch, leaseEndNanos, nowNanos);
+                identity.member(),
+                timeouts,
+                capabilities,
+                lease,
+                knownEpoch,
+                WriteLease.inheritedEndNanos(timeouts, leaseEndNanos, nowNanos),
+                nowNanos);
         this.requester = new PeerLeaseRequester(identity, session, heartbeats, lease);
         this.completeness = new DataCompleteness(capabilities, knownEpoch, completenessMarker);
         // The agent of an Elasticsearch cluster cannot close the HTTP connections to its nodes.
@@ -450,6 +460,10 @@ public final class AgentCore {
         if (newGoal.stamp().replaces(stamp)) {
             stamp = newGoal.stamp();
         }
+        if (newGoal.role() != TargetRole.PRIMARY) {
+            // A switch must not wait for a restart lease, or a hung server would not be replaced.
+            lease.applyRestartLease(newGoal.epoch(), 0);
+        }
         if (newGoal.role() == TargetRole.DRAINED || newGoal.role() == TargetRole.KILLED) {
             // Keep the current lease. Draining must end by its expiry: the leader relies on that if this member becomes
             // unreachable.
@@ -464,6 +478,13 @@ public final class AgentCore {
         if (sentNanos != Long.MIN_VALUE) {
             lease.recordRenewal(nowNanos);
             lease.extend(newGoal.epoch(), sentNanos + AgentTimeouts.nanos(newGoal.leaseMillis()));
+        }
+        if (newGoal.target() instanceof RoleGoal.Primary primary) {
+            if (sentNanos != Long.MIN_VALUE && requestedRestartId != 0 && primary.restartId() == requestedRestartId) {
+                long restartNanos = AgentTimeouts.nanos(Leases.restartMillis(newGoal.leaseMillis()));
+                lease.holdRestartLease(requestedRestartId, sentNanos + restartNanos);
+            }
+            lease.applyRestartLease(newGoal.epoch(), primary.restartId());
         }
     }
 
@@ -813,14 +834,30 @@ public final class AgentCore {
     /**
      * Requests the full lease, so that the next agent has time to start.
      *
-     * @return true while the primary has a shorter lease; a graceful stop should then wait briefly
+     * @param mayRestart false if no agent will follow; otherwise a writable primary also requests a restart lease
+     * @return true while the primary lacks what it has requested; a graceful stop should then wait briefly
      */
-    public boolean prepareStop() {
+    public boolean prepareStop(boolean mayRestart) {
         stopping = true;
         Goal currentGoal = goal;
-        return currentGoal != null
-                && currentGoal.role() == TargetRole.PRIMARY
-                && currentGoal.leaseMillis() < timeouts.leaseMillis();
+        if (currentGoal == null || currentGoal.role() != TargetRole.PRIMARY) {
+            return false;
+        }
+        if (mayRestart && mayNeedFence() && reconciler.state().writableEpoch() == currentGoal.epoch()) {
+            requestedRestartId = session | 1;
+        }
+        return currentGoal.leaseMillis() < timeouts.leaseMillis()
+                || (requestedRestartId != 0 && lease.restartId() != requestedRestartId);
+    }
+
+    /** The ID of the restart lease that the next agent would inherit; 0 for none. */
+    public long restartId() {
+        return lease.restartId();
+    }
+
+    /** Sets the previous agent's {@link #restartId}. Call before the first event. */
+    public void inheritRestartId(long id) {
+        lease.holdRestartLease(id, leaseEndNanos());
     }
 
     /**
@@ -931,7 +968,8 @@ public final class AgentCore {
                         kills,
                         host.switchoverRequest(),
                         host.metrics(),
-                        writableUntilMillis),
+                        writableUntilMillis,
+                        requestedRestartId != 0 ? requestedRestartId : lease.restartId()),
                 host.watchdog(),
                 server.node(),
                 host.usage(),

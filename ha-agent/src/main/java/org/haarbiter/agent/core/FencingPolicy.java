@@ -320,7 +320,9 @@ final class FencingPolicy {
         if (goal.role() == TargetRole.PRIMARY
                 || goal.role() == TargetRole.DRAINED
                 || goal.role() == TargetRole.KILLED) {
-            boolean justPromoted = promotedNanos != Long.MIN_VALUE && nowNanos - promotedNanos < leaseNanos;
+            // The leader logs a restart lease only for a server that it knows to be writable.
+            boolean justPromoted =
+                    promotedNanos != Long.MIN_VALUE && nowNanos - promotedNanos < leaseNanos && lease.restartId() == 0;
             if (runningStep instanceof Step.Promote || (state.mayWrite(server) && (leaseExpiring || justPromoted))) {
                 return new Step.Fence(
                         goal.epoch(),

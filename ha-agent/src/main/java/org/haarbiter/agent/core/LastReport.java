@@ -56,6 +56,7 @@ final class LastReport {
                         != current.peerLeaseStatus().leaseGranted()
                 || before.agentStatus().requestedLeaseMillis()
                         != current.agentStatus().requestedLeaseMillis()
+                || before.agentStatus().restartId() != current.agentStatus().restartId()
                 || before.agentStatus().acksDisabled() != current.agentStatus().acksDisabled()
                 || before.agentStatus().primaryUnreachableEpoch()
                         != current.agentStatus().primaryUnreachableEpoch()

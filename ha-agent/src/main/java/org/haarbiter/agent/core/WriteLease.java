@@ -1,5 +1,6 @@
 package org.haarbiter.agent.core;
 
+import org.haarbiter.common.model.Leases;
 import org.haarbiter.common.model.WindowedMax;
 import org.haarbiter.common.model.goal.Goal;
 
@@ -23,6 +24,15 @@ final class WriteLease {
     /** The latest lease expiry of the current process, past or future. */
     private long newestEndNanos = Long.MIN_VALUE;
 
+    /** The same, without a restart lease. */
+    private long ordinaryEndNanos = Long.MIN_VALUE;
+
+    /** The ID of the restart lease that this agent has been granted or has inherited; 0 for none. */
+    private long restartId;
+
+    /** The expiry of that lease. */
+    private long restartEndNanos;
+
     private final AgentTimeouts timeouts;
 
     /** The intervals between the recent renewals. */
@@ -41,11 +51,65 @@ final class WriteLease {
      * Model rule: {@code LEASE_FROM_SEND}.
      */
     void extend(long epoch, long endNanos) {
+        ordinaryEndNanos = Math.max(ordinaryEndNanos, endNanos);
+        extendGrant(epoch, endNanos);
+    }
+
+    private void extendGrant(long epoch, long endNanos) {
         Grant current = grant;
         if (current.epoch() != epoch || current.endNanos() <= endNanos) {
             grant = new Grant(epoch, endNanos);
         }
         newestEndNanos = Math.max(newestEndNanos, endNanos);
+    }
+
+    /**
+     * The expiry of the lease that a new agent takes over, given that of the previous agent's; {@link Long#MIN_VALUE}
+     * for none.
+     *
+     * <p>Of a restart lease it uses an ordinary lease, plus the time that the restart has taken: a host that starts an
+     * agent slowly also renews slowly. If the lease has already expired, the server has been writable without one. A
+     * fence could no longer keep that promise, so the leader gets an ordinary lease to confirm the server.
+     */
+    static long inheritedEndNanos(AgentTimeouts timeouts, long endNanos, long nowNanos) {
+        if (endNanos == Long.MIN_VALUE) {
+            return endNanos;
+        }
+        long ordinaryNanos = nowNanos + AgentTimeouts.nanos(timeouts.leaseMillis());
+        long usedNanos = AgentTimeouts.nanos(Leases.restartMillis(timeouts.leaseMillis())) - (endNanos - nowNanos);
+        return endNanos <= nowNanos ? ordinaryNanos : Math.min(endNanos, ordinaryNanos + Math.max(0, usedNanos));
+    }
+
+    /** Records a restart lease. It takes effect with {@link #applyRestartLease}. */
+    void holdRestartLease(long id, long endNanos) {
+        restartId = id;
+        restartEndNanos = endNanos;
+    }
+
+    /**
+     * Extends the lease to the end of the restart lease, or gives that up if it adds nothing or is no longer logged.
+     * Model rule: {@code RESTART_LOGGED_FIRST}.
+     *
+     * @param loggedId the ID in the latest goal; 0 for none
+     */
+    void applyRestartLease(long epoch, long loggedId) {
+        if (restartId == 0) {
+            return;
+        }
+        if (loggedId != 0 && restartEndNanos > ordinaryEndNanos) {
+            extendGrant(epoch, restartEndNanos);
+            return;
+        }
+        restartId = 0;
+        newestEndNanos = ordinaryEndNanos;
+        Grant current = grant;
+        if (current.endNanos() > ordinaryEndNanos) {
+            grant = ordinaryEndNanos == Long.MIN_VALUE ? Grant.NONE : new Grant(current.epoch(), ordinaryEndNanos);
+        }
+    }
+
+    long restartId() {
+        return restartId;
     }
 
     /** Records that a leader is about to renew the lease. */
@@ -78,6 +142,8 @@ final class WriteLease {
     void reset() {
         grant = Grant.NONE;
         newestEndNanos = Long.MIN_VALUE;
+        ordinaryEndNanos = Long.MIN_VALUE;
+        restartEndNanos = Long.MIN_VALUE;
     }
 
     /** True while the lease allows writes in the epoch. Thread-safe. */

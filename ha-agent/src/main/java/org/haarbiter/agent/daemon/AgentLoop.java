@@ -370,7 +370,7 @@ public final class AgentLoop implements AutoCloseable {
         try {
             event.run();
             handedOverLease = core.handedOverLease();
-            watchdog.selectTimeout(core.mayNeedFence(), core.commitsWaitForAcks(), core.goal() != null, ticker.nanos());
+            selectWatchdogTimeout(ticker.nanos());
             advance();
             health = core.health();
             long now = ticker.nanos();
@@ -390,6 +390,13 @@ public final class AgentLoop implements AutoCloseable {
             LOG.error("internal error in the agent", e);
         }
         scheduleWakeup();
+    }
+
+    private void selectWatchdogTimeout(long now) {
+        // A starved agent must not be killed, and its server fenced, while most of a restart lease is left.
+        boolean unhurried = core.restartId() != 0 && watchdog.allowsRelaxedTimeout(core.leaseEndNanos(), now);
+        watchdog.selectTimeout(
+                core.mayNeedFence() && !unhurried, core.commitsWaitForAcks(), core.goal() != null || unhurried, now);
     }
 
     private VirtualIpPolicy.Input virtualIpInput(long now) {
@@ -771,17 +778,18 @@ public final class AgentLoop implements AutoCloseable {
     /**
      * Stops the loop gracefully, fencing the server first if necessary.
      *
+     * @param mayRestart see {@link AgentCore#prepareStop}
      * @param timeout the timeout for the entire stop
      * @return the expiry of the lease under which the server stays writable, or {@link Long#MIN_VALUE} if it has none;
      *     null if the server could not be left in a safe state
      */
     @Nullable
-    Long stopGracefully(Duration timeout) {
+    Long stopGracefully(boolean mayRestart, Duration timeout) {
         CompletableFuture<Long> leaseEnd = new CompletableFuture<>();
         CompletableFuture<Boolean> fenced = new CompletableFuture<>();
         long deadline = ticker.nanos() + timeout.toNanos();
         try {
-            awaitFullLease();
+            awaitLease(mayRestart);
             eventLoop.execute(() -> {
                 try {
                     Step.Fence fence = closed ? null : core.fenceBeforeStop(ticker.nanos());
@@ -828,12 +836,12 @@ public final class AgentLoop implements AutoCloseable {
         return ready.await(timing.heartbeatIntervalMillis()) && Boolean.TRUE.equals(ready.getNow());
     }
 
-    /** Waits up to two heartbeat intervals for the leader to grant the full lease. */
-    private void awaitFullLease() throws InterruptedException, ExecutionException {
-        long deadline = ticker.nanos() + 2 * toNanos(timing.heartbeatIntervalMillis());
+    /** Waits up to three heartbeat intervals for the leader to grant the lease that the next agent needs. */
+    private void awaitLease(boolean mayRestart) throws InterruptedException, ExecutionException {
+        long deadline = ticker.nanos() + 3 * toNanos(timing.heartbeatIntervalMillis());
         while (!closed && ticker.nanos() - deadline < 0) {
             Future<Boolean> shortLease = eventLoop.submit(() -> {
-                boolean waiting = core.prepareStop();
+                boolean waiting = core.prepareStop(mayRestart);
                 if (waiting) {
                     run(() -> {});
                 }

@@ -237,7 +237,7 @@ public final class AgentNode implements AutoCloseable {
                 identity.address(), virtualIps == null ? List.of() : virtualIps.addresses(), timing);
         engine.onKill(this::onServerKilled);
         LeaseHandoverFile.Handover handover =
-                leaseHandover.consume(TimeUnit.MILLISECONDS.toNanos(timing.leaseMillis()));
+                leaseHandover.consume(timing.leaseMillis());
         long handedOverNanos = handover.remainingNanos();
         long now = Ticker.SYSTEM.nanos();
         this.epochWriter = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-epoch"));
@@ -267,6 +267,7 @@ public final class AgentNode implements AutoCloseable {
                 now);
         core.inheritReplicationMarker(replicationFile.read());
         core.inheritFenceGrace(handover.fenceGraceNanos());
+        core.inheritRestartId(handover.restartId());
         LinkLoop linkLoop = masters.linkLoop();
         PeerListener listener = new PeerListener();
         TlsDirectory tlsDirectory = tls == null ? null : tls.directory();
@@ -293,7 +294,7 @@ public final class AgentNode implements AutoCloseable {
             masters.close();
             if (handedOverNanos != Long.MIN_VALUE) {
                 // Restore the lease for the next start attempt.
-                leaseHandover.write(now + handedOverNanos - Ticker.SYSTEM.nanos(), handover.fenceGraceNanos());
+                leaseHandover.write(now + handedOverNanos - Ticker.SYSTEM.nanos(), handover.fenceGraceNanos(), handover.restartId());
             }
             throw e;
         }
@@ -765,16 +766,16 @@ public final class AgentNode implements AutoCloseable {
      * Stops gracefully; call before {@link #close}. A writable server with a valid lease stays writable, and the lease
      * is handed over to the next agent. Any other server is fenced first.
      *
+     * @param mayRestart false if no agent will follow
      * @return false on failure; the process's supervisor must then ensure that the server is fenced
      */
-    boolean stopGracefully() {
-
-        @Nullable Long leaseEnd = loop.stopGracefully(STOP_TIMEOUT);
+    boolean stopGracefully(boolean mayRestart) {
+        @Nullable Long leaseEnd = loop.stopGracefully(mayRestart, STOP_TIMEOUT);
         boolean success = leaseEnd != null;
         if (leaseEnd != null && leaseEnd != Long.MIN_VALUE) {
             try {
                 // The loop has stopped, so the core no longer changes.
-                leaseHandover.write(leaseEnd - Ticker.SYSTEM.nanos(), core.handoverGraceNanos());
+                leaseHandover.write(leaseEnd - Ticker.SYSTEM.nanos(), core.handoverGraceNanos(), core.restartId());
             } catch (IOException e) {
                 LOG.error("cannot hand over the lease to the next agent: {}", ErrorText.of(e));
                 success = false;

@@ -283,7 +283,9 @@ final class AgentProcess {
      * With several agents, a hung one must not use up the others' remaining leases. Thread-safe.
      */
     boolean stop() {
-        moveVirtualIps();
+        if (supervisors.values().stream().anyMatch(AgentSupervisor::hasLease) && !unit.inspectStop()) {
+            moveVirtualIps();
+        }
         unit.notifier().notifyStopping();
         List<AgentSupervisor> active = new ArrayList<>();
         long timeoutMillis = STOP_TIMEOUT_MILLIS;
@@ -311,16 +313,12 @@ final class AgentProcess {
         return true;
     }
 
-    /** A virtual IP expires with its agent's lease, so its primary is switched over unless another agent follows. */
+    /** A virtual IP expires with its agent's lease, so its primary is switched over if no other agent follows. */
     private void moveVirtualIps() {
-        List<AgentSupervisor> holders = supervisors.values().stream()
-                .filter(AgentSupervisor::holdsVirtualIp)
-                .toList();
-        if (!holders.isEmpty() && !unit.willRestart()) {
-            CompletableFuture.allOf(holders.stream()
-                            .map(AgentSupervisor::switchOverBeforeStop)
-                            .toArray(CompletableFuture<?>[]::new))
-                    .join();
-        }
+        CompletableFuture.allOf(supervisors.values().stream()
+                        .filter(AgentSupervisor::holdsVirtualIp)
+                        .map(AgentSupervisor::switchOverBeforeStop)
+                        .toArray(CompletableFuture<?>[]::new))
+                .join();
     }
 }

@@ -1,5 +1,7 @@
 package org.haarbiter.agent.daemon;
 
+import org.haarbiter.common.settings.Timing;
+import org.haarbiter.agent.state.LeaseHandoverFile;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -108,6 +110,7 @@ final class AgentSupervisor {
         this.pendingStartMillis = -initial.settings.timing().leaseMillis() / 2;
         startThread("agent-supervisor", () -> {
             predecessors.join();
+            inheritRestartLease(initial.settings);
             try {
                 supervise();
             } catch (InterruptedException e) {
@@ -116,6 +119,24 @@ final class AgentSupervisor {
             unit.setTimeout(this, null, System.nanoTime());
             terminated.complete(null);
         });
+    }
+
+    /** Gives the first start the rest of an earlier process's restart lease. */
+    private void inheritRestartLease(AgentSettings settings) {
+        try {
+            Timing timing = settings.timing();
+            long nowNanos = System.nanoTime();
+            long remainingNanos = new LeaseHandoverFile(settings.stateDirectory())
+                    .read(timing.leaseMillis())
+                    .remainingNanos();
+            if (remainingNanos > TimeUnit.MILLISECONDS.toNanos(timing.leaseMillis())) {
+                long fenceNanos = nowNanos + remainingNanos - TimeUnit.MILLISECONDS.toNanos(timing.fenceBudgetMillis());
+                pendingStart =
+                        new PendingStart(settings, new HandedOverLease(fenceNanos, fenceNanos, fenceNanos), null);
+            }
+        } catch (IOException e) {
+            LOG.warn("cannot read the previous agent's lease: {}", ErrorText.of(e));
+        }
     }
 
     private void startThread(String name, Runnable work) {
@@ -154,6 +175,12 @@ final class AgentSupervisor {
     boolean isReady() {
         RunningAgent running = agent;
         return running != null && running.hasProbed();
+    }
+
+    /** True if the running agent holds a lease. */
+    boolean hasLease() {
+        RunningAgent running = agent;
+        return running != null && running.lease() != null;
     }
 
     /** True if the running agent has assigned virtual IP addresses to this host. */

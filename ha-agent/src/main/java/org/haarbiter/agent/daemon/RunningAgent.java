@@ -129,7 +129,7 @@ final class RunningAgent {
             metrics.moveTo(settings.metrics());
             health.moveTo(settings.health());
         } catch (IOException e) {
-            watchdogClient.close(node.stopGracefully() && unit.isReady());
+            watchdogClient.close(node.stopGracefully(true) && unit.isReady());
             close();
             throw e;
         }
@@ -291,7 +291,7 @@ final class RunningAgent {
 
     /** See {@link AgentNode#stopGracefully}; returns false if the caller must fence the server. */
     boolean stopGracefully() {
-        boolean safe = node.stopGracefully();
+        boolean safe = node.stopGracefully(!unit.isHostStopping());
         disconnectWatchdog(safe);
         return safe;
     }

@@ -48,6 +48,7 @@ final class ServiceManager {
     private final long pid;
     private final Path settings;
     private final List<WatchdogClient> clients = new CopyOnWriteArrayList<>();
+    private volatile boolean hostStopping;
     private volatile @Nullable Protection unitProtection;
     private volatile boolean ready;
 
@@ -176,24 +177,33 @@ final class ServiceManager {
     }
 
     /**
-     * True if systemd is known to start another agent after this one, which is stopping. Blocks for up to four seconds.
+     * Asks systemd why this process is stopping. Blocks for up to four seconds.
+     *
+     * @return true if systemd is known to start another agent after this one
      */
-    boolean willRestart() {
+    boolean inspectStop() {
         if (name() == null) {
             return false;
         }
         // systemd may still be sending SIGTERM to the unit's processes, which then ends the first query.
         for (int attempt = 0; attempt < 2; attempt++) {
             try {
-                // Without a job, the signal came from another process, and Restart=always applies.
-                return systemctl(STOP_QUERY_TIMEOUT_SECONDS, "list-jobs", "--no-legend", unit)
+                List<String> jobs = systemctl(STOP_QUERY_TIMEOUT_SECONDS, "list-jobs", "--no-legend", "*")
                         .lines()
-                        .noneMatch(job -> job.contains(" stop "));
+                        .toList();
+                hostStopping = jobs.stream().anyMatch(job -> job.contains(" shutdown.target "));
+                // Without a job, the signal came from another process, and Restart=always applies.
+                return jobs.stream().noneMatch(job -> job.contains(" " + unit + " ") && job.contains(" stop "));
             } catch (IOException e) {
                 LOG.warn("cannot determine whether {} is being restarted: {}", unit, ErrorText.of(e));
             }
         }
         return false;
+    }
+
+    /** True if {@link #inspectStop} has found that the host is shutting down. Thread-safe. */
+    boolean isHostStopping() {
+        return hostStopping;
     }
 
     /** Runs systemctl, which must succeed, and returns its output. */

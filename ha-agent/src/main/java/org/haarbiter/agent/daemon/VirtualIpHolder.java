@@ -226,6 +226,10 @@ final class VirtualIpHolder {
                         LockSupport.parkNanos(Math.min(checkNanos, policy.deadlineNanos()) - Ticker.SYSTEM.nanos());
                 }
             }
+            // The addresses must last as long as the lease that is handed over.
+            if (held && !fencedAtStop && policy.next(input, Ticker.SYSTEM.nanos()) == Action.ASSIGN) {
+                assign(input);
+            }
             if (held && (fencedAtStop || !input.isPrimary(Ticker.SYSTEM.nanos()))) {
                 remove(connections);
             }

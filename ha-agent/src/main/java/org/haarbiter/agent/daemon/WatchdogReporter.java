@@ -108,6 +108,14 @@ public final class WatchdogReporter {
         }
     }
 
+    /** True if the server would be fenced by this time even after {@link WatchdogTimeout#RELAXED}. */
+    boolean allowsRelaxedTimeout(long fencedByNanos, long nowNanos) {
+        long millis = Math.max(unit.watchdogMillis(), WatchdogTimeout.RELAXED.minMillis(timing))
+                + HOOK_MILLIS
+                + timing.heartbeatIntervalMillis();
+        return nowNanos + TimeUnit.MILLISECONDS.toNanos(millis) < fencedByNanos;
+    }
+
     /** See {@link WatchdogTimeout#minMillis}. */
     long minTimeoutMillis() {
         WatchdogTimeout selected = timeout;

@@ -1,5 +1,6 @@
 package org.haarbiter.agent.state;
 
+import org.haarbiter.common.model.Leases;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.nio.ByteBuffer;
@@ -20,6 +21,8 @@ public final class LeaseHandoverFile {
     /** The kernel reports uptime in hundredths of a second. */
     private static final long RESOLUTION_NANOS = 10_000_000;
 
+    private static final int FIELDS = 5;
+
     private final Path file;
     private final Clock uptime;
 
@@ -29,8 +32,12 @@ public final class LeaseHandoverFile {
      * @param remainingNanos the remaining lease time, 0 or less if it has expired; {@link Long#MIN_VALUE} if none was
      *     stored since the boot
      * @param fenceGraceNanos see {@link org.haarbiter.agent.core.AgentCore#handoverGraceNanos}
+     * @param restartId see {@link org.haarbiter.agent.core.AgentCore#restartId}
      */
-    public record Handover(long remainingNanos, long fenceGraceNanos) {}
+    public record Handover(long remainingNanos, long fenceGraceNanos, long restartId) {
+        private static final Handover NONE = new Handover(Long.MIN_VALUE, 0, 0);
+        private static final Handover EXPIRED = new Handover(0, 0, 0);
+    }
 
     /** Nanoseconds since boot, including time spent suspended. */
     public interface Clock {
@@ -54,41 +61,52 @@ public final class LeaseHandoverFile {
     /**
      * Stores the lease for the next agent. No sync is needed: a host crash also stops the server that holds the lease.
      */
-    public void write(long remainingNanos, long fenceGraceNanos) throws IOException {
+    public void write(long remainingNanos, long fenceGraceNanos, long restartId) throws IOException {
         String line = ServerProcess.BOOT_ID + " " + uptime.nanos() + " " + (remainingNanos - RESOLUTION_NANOS) + " "
-                + fenceGraceNanos + "\n";
+                + fenceGraceNanos + " " + restartId + "\n";
         try (FileChannel channel = DurableFiles.recreate(file)) {
             channel.write(ByteBuffer.wrap(line.getBytes(StandardCharsets.US_ASCII)));
         }
     }
 
+    /** {@linkplain #read Reads} and deletes the stored lease. */
+    public Handover consume(long leaseMillis) throws IOException {
+        Handover handover = read(leaseMillis);
+        Files.deleteIfExists(file);
+        return handover;
+    }
+
     /**
-     * Reads and deletes the stored lease.
+     * Reads the stored lease.
      *
-     * @param maxLeaseNanos the next agent's lease duration, which a reload may have shortened
+     * @param leaseMillis the next agent's lease duration, which a reload may have shortened
      */
-    public Handover consume(long maxLeaseNanos) throws IOException {
+    public Handover read(long leaseMillis) throws IOException {
         if (!Files.exists(file)) {
-            return new Handover(Long.MIN_VALUE, 0);
+            return Handover.NONE;
         }
-        String[] fields = Files.readString(file).strip().split(" ", 4);
-        Files.delete(file);
-        if (fields.length < 4) {
+        String line = Files.readString(file);
+        String[] fields = line.strip().split(" ", FIELDS);
+        if (fields.length < FIELDS || !line.endsWith("\n")) {
             // Partially written: the previous agent held a lease whose expiry is unknown.
-            return new Handover(0, 0);
+            return Handover.EXPIRED;
         }
         if (!fields[0].equals(ServerProcess.BOOT_ID)) {
             // The server that held the lease is gone. An expired lease would have its successor killed while it starts.
-            return new Handover(Long.MIN_VALUE, 0);
+            return Handover.NONE;
         }
         try {
             long elapsed = uptime.nanos() - Long.parseLong(fields[1]);
+            long restartId = Long.parseLong(fields[4]);
+            long maxNanos = (restartId == 0 ? leaseMillis : Leases.restartMillis(leaseMillis)) * 1_000_000;
             return elapsed < 0
-                    ? new Handover(0, 0)
+                    ? Handover.EXPIRED
                     : new Handover(
-                            Math.min(Long.parseLong(fields[2]) - elapsed, maxLeaseNanos), Long.parseLong(fields[3]));
+                            Math.min(Long.parseLong(fields[2]) - elapsed, maxNanos),
+                            Long.parseLong(fields[3]),
+                            restartId);
         } catch (NumberFormatException e) {
-            return new Handover(0, 0);
+            return Handover.EXPIRED;
         }
     }
 

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 
 class SwitchoverWaitTest {
     private static final RoleGoal PRIMARY = new RoleGoal.Primary("", 3_000, 1, PeerList.NONE);
-    private static final RoleGoal PREPARING = new RoleGoal.Primary("", 3_000, 1, false, PeerList.NONE, "", "", true);
+    private static final RoleGoal PREPARING = new RoleGoal.Primary("", 3_000, 1, false, PeerList.NONE, "", "", true, 0);
     private static final RoleGoal REPLICA =
             new RoleGoal.Replica(new HostPort("db2", 1), true, "", null, null, PeerList.NONE);
 

@@ -49,7 +49,7 @@ final class AgentScenario {
     private static final long START_NANOS = 5_000_000_000L;
     private static final String VERBS =
             "agent, probe, heartbeat, response, wait, stall, suspend, done, done-with, position, commit-wait, failed, exited,"
-                    + " persisted, marker, renewed, peer-request, request-peer-lease, peer-response, stop, health,"
+                    + " persisted, marker, renewed, peer-request, request-peer-lease, peer-response, prepare-stop, stop, health,"
                     + " grace-period, watchdog, check-lease, source-moved, start-confirmed, reload, command-failure,"
                     + " cancelled";
 
@@ -179,6 +179,10 @@ final class AgentScenario {
                 requestPeerLease(agent);
             }
             case "peer-response" -> deliverPeerResponse(line, agent);
+            case "prepare-stop" -> {
+                line.requireAtMost(0);
+                print(agent.prepareStop(true) ? "the stop waits for a lease" : "the stop may proceed");
+            }
             case "stop" -> {
                 line.requireAtMost(0);
                 stop(agent);
@@ -245,6 +249,7 @@ final class AgentScenario {
         int eviction = 0;
         long leaseEnd = Long.MIN_VALUE;
         long fenceGraceNanos = 0;
+        long restartId = 0;
         String completeInstance = "";
         boolean survivesRestart = true;
         for (String arg : line.arguments()) {
@@ -258,6 +263,7 @@ final class AgentScenario {
                 case "eviction" -> eviction = line.millis(parts[1], "the client eviction period");
                 case "inherited-lease" -> leaseEnd = nowNanos + line.millis(parts[1], "a lease") * 1_000_000L;
                 case "inherited-grace" -> fenceGraceNanos = line.millis(parts[1], "a grace period") * 1_000_000L;
+                case "restart-id" -> restartId = line.number(parts[1], "the ID of a restart lease");
                 case "complete-relay-log" -> completeInstance += " " + parts[1];
                 case "complete-instance" ->
                     completeInstance = parts[1].equals(AgentCore.LOST)
@@ -274,17 +280,17 @@ final class AgentScenario {
                 default ->
                     throw line.error("unknown setting '" + parts[0]
                             + "' (known: session, known-epoch, slack, retry, confirm-timeout, eviction,"
-                            + " inherited-lease, inherited-grace, complete-instance, history-survives, shard, stream)");
+                            + " inherited-lease, inherited-grace, restart-id, complete-instance, history-survives, shard, stream)");
             }
         }
-        start(
-                        new AgentTimeouts(
-                                slack, slack / 5, retry, 30_000, 500, confirmTimeout, 3_000, 10, eviction, 3_000, 0),
-                        knownEpoch,
-                        leaseEnd,
-                        completeInstance,
-                        survivesRestart)
-                .inheritFenceGrace(fenceGraceNanos);
+        AgentCore started = start(
+                new AgentTimeouts(slack, slack / 5, retry, 30_000, 500, confirmTimeout, 3_000, 10, eviction, 3_000, 0),
+                knownEpoch,
+                leaseEnd,
+                completeInstance,
+                survivesRestart);
+        started.inheritFenceGrace(fenceGraceNanos);
+        started.inheritRestartId(restartId);
     }
 
     private AgentCore start(
@@ -337,6 +343,9 @@ final class AgentScenario {
                 + (report.sealedEpoch() == 0 ? "" : ", sealed at epoch " + report.sealedEpoch())
                 + (report.fencedEpoch() == 0 ? "" : ", fenced at epoch " + report.fencedEpoch())
                 + (report.data().historyComplete() ? "" : ", history incomplete")
+                + (report.agentStatus().restartId() == 0
+                        ? ""
+                        : ", restart lease " + report.agentStatus().restartId())
                 + ", term " + report.acceptedTerm() + " epoch " + report.acceptedEpoch()
                 + (heartbeat.probedAfterSequence() == 0
                         ? ""
@@ -369,6 +378,7 @@ final class AgentScenario {
         String barrier = null;
         String replicated = "";
         String writerId = "";
+        long restartId = 0;
         String selected = "";
         boolean driftPending = false;
         String[] peers = {};
@@ -402,11 +412,12 @@ final class AgentScenario {
                 case "released" -> released = line.yesOrNo(parts[1], parts[0]);
                 case "to" ->
                     toSequence = parts[1].equals("advisory") ? Long.MAX_VALUE : line.number(parts[1], "a heartbeat");
+                case "restart-id" -> restartId = line.number(parts[1], "the ID of a restart lease");
                 case "session" -> toSession = line.number(parts[1], "a session");
                 default ->
                     throw line.error(
                             "unknown setting '" + parts[0] + "' (known: term, epoch, source, up-to, lease,"
-                                    + " required-acks, drift-pending, sends-acks, needs, position, barrier, replicated, writer-id, peers, peer-lease, released, restart, mib-per-second, to, session)");
+                                    + " required-acks, drift-pending, sends-acks, needs, position, barrier, replicated, writer-id, peers, peer-lease, released, restart, restart-id, mib-per-second, to, session)");
             }
         }
         if (role == TargetRole.REPLICA && source == null) {
@@ -423,7 +434,8 @@ final class AgentScenario {
                         peerList(peers, peerLease),
                         replicated,
                         writerId,
-                        false);
+                        false,
+                        restartId);
             case REPLICA ->
                 new RoleGoal.Replica(
                         Objects.requireNonNull(source),
@@ -573,7 +585,7 @@ final class AgentScenario {
     private String describe(Step step) {
         String text = ScenarioFile.kind(step.getClass()) + " at epoch " + step.epoch();
         if (step instanceof Step.Fence fence) {
-            return text + " (" + fence.reason() + ")";
+            return (fence.provisional() ? "provisional " : "") + text + " (" + fence.reason() + ")";
         }
         if (step instanceof Step.Promote promote) {
             return text

@@ -9,7 +9,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class LeaseHandoverFileTest {
-    private static final long LEASE = 3_000_000_000L;
+    private static final long LEASE_MILLIS = 3_000;
+    private static final long LEASE = LEASE_MILLIS * 1_000_000;
 
     @TempDir
     private Path directory = Path.of("");
@@ -17,49 +18,57 @@ class LeaseHandoverFileTest {
     @Test
     void leaseIsConsumedOnceMinusElapsedTime() throws Exception {
         LeaseHandoverFile lease = new LeaseHandoverFile(directory, () -> 7_000_000_000L);
-        assertThat(lease.consume(LEASE).remainingNanos()).isEqualTo(Long.MIN_VALUE);
-        lease.write(LEASE, 5);
+        assertThat(lease.consume(LEASE_MILLIS).remainingNanos()).isEqualTo(Long.MIN_VALUE);
+        lease.write(LEASE, 5, 0);
         LeaseHandoverFile next = new LeaseHandoverFile(directory, () -> 8_000_000_000L);
-        assertThat(next.consume(LEASE))
-                .isEqualTo(new LeaseHandoverFile.Handover(LEASE - 1_000_000_000 - 10_000_000, 5));
-        assertThat(next.consume(LEASE).remainingNanos()).isEqualTo(Long.MIN_VALUE);
+        assertThat(next.consume(LEASE_MILLIS))
+                .isEqualTo(new LeaseHandoverFile.Handover(LEASE - 1_000_000_000 - 10_000_000, 5, 0));
+        assertThat(next.consume(LEASE_MILLIS).remainingNanos()).isEqualTo(Long.MIN_VALUE);
     }
 
     @Test
     void usesSystemUptimeByDefault() throws Exception {
         LeaseHandoverFile lease = new LeaseHandoverFile(directory);
-        lease.write(LEASE, 5);
-        assertThat(lease.consume(LEASE).remainingNanos()).isPositive().isLessThan(LEASE);
+        lease.write(LEASE, 5, 0);
+        assertThat(lease.consume(LEASE_MILLIS).remainingNanos()).isPositive().isLessThan(LEASE);
     }
 
     @Test
     void expiredStaleOrCorruptFileGivesNoLease() throws Exception {
         LeaseHandoverFile lease = new LeaseHandoverFile(directory);
-        lease.write(-1, 5);
-        assertThat(lease.consume(LEASE).remainingNanos()).isNegative();
-        new LeaseHandoverFile(directory, () -> Long.MAX_VALUE / 2).write(LEASE, 5);
-        assertThat(lease.consume(LEASE).remainingNanos()).isZero();
+        lease.write(-1, 5, 0);
+        assertThat(lease.consume(LEASE_MILLIS).remainingNanos()).isNegative();
+        new LeaseHandoverFile(directory, () -> Long.MAX_VALUE / 2).write(LEASE, 5, 0);
+        assertThat(lease.consume(LEASE_MILLIS).remainingNanos()).isZero();
         Files.writeString(directory.resolve("lease-handover"), "12");
-        assertThat(lease.consume(LEASE).remainingNanos()).isZero();
+        assertThat(lease.consume(LEASE_MILLIS).remainingNanos()).isZero();
         Files.writeString(directory.resolve("lease-handover"), "");
-        assertThat(lease.consume(LEASE).remainingNanos()).isZero();
+        assertThat(lease.consume(LEASE_MILLIS).remainingNanos()).isZero();
         assertThat(directory).isEmptyDirectory();
     }
 
     @Test
     void agentWithShorterLeaseInheritsAWholeOne() throws Exception {
         LeaseHandoverFile lease = new LeaseHandoverFile(directory, () -> 7_000_000_000L);
-        lease.write(LEASE, 5);
-        assertThat(lease.consume(LEASE / 3)).isEqualTo(new LeaseHandoverFile.Handover(LEASE / 3, 5));
+        lease.write(LEASE, 5, 0);
+        assertThat(lease.consume(LEASE_MILLIS / 3)).isEqualTo(new LeaseHandoverFile.Handover(LEASE / 3, 5, 0));
     }
 
     @Test
     void leaseFromAnotherBootIsIgnored() throws Exception {
         LeaseHandoverFile lease = new LeaseHandoverFile(directory);
-        lease.write(LEASE, 5);
+        lease.write(LEASE, 5, 0);
         Path file = directory.resolve("lease-handover");
         Files.writeString(file, Files.readString(file).replace(ServerProcess.BOOT_ID, "another-boot"));
-        assertThat(lease.consume(LEASE)).isEqualTo(new LeaseHandoverFile.Handover(Long.MIN_VALUE, 0));
+        assertThat(lease.consume(LEASE_MILLIS)).isEqualTo(new LeaseHandoverFile.Handover(Long.MIN_VALUE, 0, 0));
         assertThat(directory).isEmptyDirectory();
+    }
+
+    @Test
+    void restartLeaseIsLongerThanAnOrdinaryOne() throws Exception {
+        LeaseHandoverFile lease = new LeaseHandoverFile(directory, () -> 7_000_000_000L);
+        lease.write(5 * LEASE, 0, -9);
+        assertThat(lease.read(LEASE_MILLIS)).isEqualTo(new LeaseHandoverFile.Handover(5 * LEASE - 10_000_000, 0, -9));
+        assertThat(lease.consume(LEASE_MILLIS).restartId()).isEqualTo(-9);
     }
 }

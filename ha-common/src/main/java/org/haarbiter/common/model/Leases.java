@@ -7,7 +7,18 @@ public final class Leases {
     /** See {@link #selectionWaitMillis}. */
     private static final int SELECTION_WAIT_LEASES = 3;
 
+    /** Twice the time that the JVM of an agent has taken to start on a starved host. */
+    private static final long RESTART_MILLIS = 20_000;
+
     private Leases() {}
+
+    /**
+     * The duration of a <i>restart lease</i>, in ms. The primary's agent requests it before a graceful stop, so that the
+     * next agent has time to start. It is granted only while the log records it, so that every leader waits for it.
+     */
+    public static long restartMillis(long leaseMillis) {
+        return leaseMillis + RESTART_MILLIS;
+    }
 
     /**
      * How long the agent of a former primary with waiting commits puts its seal off while no candidate is selected, in

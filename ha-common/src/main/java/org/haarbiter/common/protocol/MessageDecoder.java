@@ -467,7 +467,8 @@ public final class MessageDecoder {
                 kills(message.getKillsList()),
                 switchoverRequest(message),
                 message.hasMetrics() ? hostPort("report.agent_status.metrics", true, message.getMetrics()) : null,
-                nonNegative("report.agent_status.writable_until_millis", message.getWritableUntilMillis()));
+                nonNegative("report.agent_status.writable_until_millis", message.getWritableUntilMillis()),
+ message.getRestartId());
     }
 
     private static List<ServerKill> kills(List<ServerKillMessage> messages) throws WireException {
@@ -666,7 +667,8 @@ public final class MessageDecoder {
                 peers(message.getPeers()),
                 goalPosition("primary.replicated", message.getReplicated()),
                 writerId(message.getWriterId()),
-                message.getSwitchoverStarted());
+                message.getSwitchoverStarted(),
+ message.getRestartId());
     }
 
     /** The agent puts it into a statement. */

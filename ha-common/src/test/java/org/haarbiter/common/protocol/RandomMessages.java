@@ -130,6 +130,7 @@ public final class RandomMessages {
                                         text(200))),
                         pick(SwitchoverRequest.values()),
                         orNull(hostPort()),
+                        count(),
                         count()),
                 new WatchdogStatus(pick(WatchdogStatus.Kind.values()), random.nextInt(100_000)),
                 kind.streamed() ? orNull(node()) : null,
@@ -216,7 +217,8 @@ public final class RandomMessages {
                         peers,
                         position(kind),
                         Integer.toString(random.nextInt(1_000)),
-                        random.nextBoolean());
+                        random.nextBoolean(),
+                        count());
             case REPLICA ->
                 new RoleGoal.Replica(
                         hostPort(),

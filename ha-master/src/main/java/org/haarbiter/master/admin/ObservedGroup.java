@@ -251,13 +251,7 @@ final class ObservedGroup {
         if (grantedNanos == null && !isPrimary) {
             return 0L;
         }
-        long leaseStartNanos = Math.max(
-                grantedNanos == null ? snapshot.leadership().leaderSinceNanos() : grantedNanos,
-                snapshot.leadership().leaderSinceNanos());
-        long leaseNanos = snapshot.settings().leaseMillis()
-                * (1_000L + snapshot.settings().maxClockDriftPerMille())
-                * 1_000L;
-        return Math.max(0, Views.millis(leaseStartNanos + leaseNanos - snapshot.nowNanos()));
+        return Math.max(0, Views.millis(snapshot.leases().leaseEndNanos(member) - snapshot.nowNanos()));
     }
 
     long heartbeatTimeoutNanos() {

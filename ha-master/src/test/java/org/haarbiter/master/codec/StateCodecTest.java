@@ -160,6 +160,7 @@ class StateCodecTest {
                         5),
                 new SwitchEntries.DrillStarted("g", 1, "me", "monthly", 5),
                 new SwitchEntries.DrillAborted("g", 1, "it lives", 5),
+                new PolicyEntries.RestartLeaseChanged("g", 1, -7, 5),
                 new PolicyEntries.PeersChanged("g", 1, new java.util.TreeSet<>(java.util.Set.of("b", "c")), 5),
                 new DnsEntries.TrafficClassSet(
                         "g",

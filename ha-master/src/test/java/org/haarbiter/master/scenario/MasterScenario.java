@@ -1253,6 +1253,9 @@ final class MasterScenario {
                         ? ""
                         : ", lease " + goal.leaseMillis() + " ms, required acks " + goal.requiredAcks())
                 + (goal.target() instanceof RoleGoal.Primary primary && primary.driftPending() ? ", drift pending" : "")
+                + (goal.target() instanceof RoleGoal.Primary primary && primary.restartId() != 0
+                        ? ", restart lease " + primary.restartId()
+                        : "")
                 + (goal.target() instanceof RoleGoal.Primary primary && primary.switchoverStarted()
                         ? ", switchover started"
                         : "")

@@ -97,6 +97,7 @@ final class ScenarioAgent {
     private SwitchoverRequest switchoverRequest = SwitchoverRequest.NONE;
     private long writableUntilMillis;
     private long requestedLeaseMillis;
+    private long restartId;
     private boolean sourceLost;
     private long lagMillis;
     private long roundTripMicros;
@@ -309,6 +310,7 @@ final class ScenarioAgent {
             case "receiving" -> receiving = line.yesOrNo(value, setting);
             case "applying" -> applying = line.yesOrNo(value, setting);
             case "primary-unreachable-epoch" -> primaryUnreachableEpoch = line.number(value, "an epoch");
+            case "restart-id" -> restartId = line.number(value, "the ID of a restart lease");
             case "requested-lease" -> requestedLeaseMillis = line.millis(value, "a lease");
             case "source-last-seen" ->
                 sourceLastSeenMillis = line.millis(value, "the time since the last contact with the source");
@@ -599,7 +601,8 @@ final class ScenarioAgent {
                                 kills,
                                 switchoverRequest,
                                 new HostPort(name.contains("/") ? name.replaceAll("[/@]", ".") : host, 9101),
-                                writableUntilMillis),
+                                writableUntilMillis,
+                                restartId),
                         watchdog,
                         node(),
                         List.of(),

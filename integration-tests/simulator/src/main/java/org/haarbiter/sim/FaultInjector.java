@@ -15,6 +15,9 @@ import org.haarbiter.master.core.state.policy.Durability;
 
 /** Injects faults into the simulation, and heals them. */
 final class FaultInjector {
+    /** How often a stopping agent looks for its restart lease. */
+    private static final int STOP_POLLS = 6;
+
     private final World world;
     private final SeededRandom random;
 
@@ -730,9 +733,17 @@ final class FaultInjector {
         }
     }
 
-    /** Restarts an agent as an upgrade does: the agent stops cleanly and is started again at once. */
+    /** Restarts an agent as an upgrade does. Under a restart lease, the next agent may take seconds to start. */
     void restartAgent(SimAgent agent) {
-        if (!agent.isUp() || agent.isFrozen()) {
+        restartAgent(agent, agent.incarnation(), STOP_POLLS);
+    }
+
+    private void restartAgent(SimAgent agent, int incarnation, int polls) {
+        if (!agent.isUp() || agent.incarnation() != incarnation) {
+            return;
+        }
+        if (agent.isFrozen() || (agent.prepareStop() && polls > 0)) {
+            world.eventQueue.schedule(SimAgent.HEARTBEAT_NANOS / 2, () -> restartAgent(agent, incarnation, polls - 1));
             return;
         }
         world.count("fault-agent-restarted");
@@ -743,7 +754,12 @@ final class FaultInjector {
             if (fence) {
                 fenceExternally(agent.server, "its agent, before it stops,");
             }
-            world.eventQueue.schedule(random.millis(30, 240), () -> startAgent(agent));
+            long slowNanos = random.millis(30, 4_000);
+            boolean slow = slowNanos < agent.restartLeaseNanos() / 2;
+            if (slow) {
+                world.count("restart-lease-used");
+            }
+            world.eventQueue.schedule(slow ? slowNanos : random.millis(30, 240), () -> startAgent(agent));
         });
     }
 

@@ -98,6 +98,7 @@ final class SimAgent extends SimAgentProcess {
     private long leaseExpiry = Long.MIN_VALUE;
 
     private long fenceGraceNanos;
+    private long restartId;
 
     private String completeInstance = "";
 
@@ -183,6 +184,7 @@ final class SimAgent extends SimAgentProcess {
                 completeInstance,
                 clock());
         newCore.inheritFenceGrace(fenceGraceNanos);
+        newCore.inheritRestartId(leaseExpiry == Long.MIN_VALUE ? 0 : restartId);
         newCore.inheritReplicationMarker(replicationMarker);
         leaseExpiry = Long.MIN_VALUE;
         core = newCore;
@@ -272,6 +274,19 @@ final class SimAgent extends SimAgentProcess {
         core = null;
     }
 
+    /** Requests a restart lease. Returns true while a graceful stop should wait for it. */
+    boolean prepareStop() {
+        AgentCore agentCore = Objects.requireNonNull(core, "only a running agent can shut down");
+        boolean waiting = agentCore.prepareStop(true);
+        advance(agentCore);
+        return waiting;
+    }
+
+    /** How long the lease that the stopped agent has left lasts, in ns; 0 unless it is a restart lease. */
+    long restartLeaseNanos() {
+        return restartId == 0 || leaseExpiry == Long.MIN_VALUE ? 0 : Math.max(0, leaseExpiry - clock());
+    }
+
     /**
      * Stops the agent gracefully, and persists its lease.
      *
@@ -285,6 +300,7 @@ final class SimAgent extends SimAgentProcess {
         }
         leaseExpiry = agentCore.handoverLeaseEndNanos();
         fenceGraceNanos = agentCore.handoverGraceNanos();
+        restartId = agentCore.restartId();
         stop("graceful shutdown" + (fence == null ? "" : ", after a fence: " + fence.reason()));
         return fence != null;
     }

@@ -61,6 +61,8 @@ public sealed interface RoleGoal {
      * @param writerId the server ID that the log has for the primary's writes; empty if it is unknown, or a running
      *     server cannot change it
      * @param switchoverStarted true if a switchover to another member has started, although this one is still writable
+     * @param restartId the {@linkplain org.haarbiter.common.model.report.AgentStatus#restartId restart lease} that the
+     *     log records; 0 for none
      */
     record Primary(
             String position,
@@ -70,11 +72,12 @@ public sealed interface RoleGoal {
             PeerList peers,
             String replicated,
             String writerId,
-            boolean switchoverStarted)
+            boolean switchoverStarted,
+            long restartId)
             implements RoleGoal {
         /** A goal without a drift, stalled commits or a switchover, and for any server ID. */
         public Primary(String position, long leaseMillis, int requiredAcks, PeerList peers) {
-            this(position, leaseMillis, requiredAcks, false, peers, "", "", false);
+            this(position, leaseMillis, requiredAcks, false, peers, "", "", false, 0);
         }
 
         @Override

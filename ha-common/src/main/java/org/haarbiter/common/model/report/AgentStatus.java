@@ -20,6 +20,8 @@ import org.jspecify.annotations.Nullable;
  * @param metrics where other hosts can read the agent's metrics; null if they cannot
  * @param writableUntilMillis when the server stopped serving writes, by its host's wall clock; 0 if it serves them, has
  *     replicated since, or the time is unknown. Only for the availability report
+ * @param restartId identifies the {@linkplain org.haarbiter.common.model.Leases#restartMillis restart lease} that the
+ *     agent requests or holds; 0 for none. An ID is never requested again
  */
 public record AgentStatus(
         EpochStamp stamp,
@@ -30,7 +32,8 @@ public record AgentStatus(
         List<ServerKill> kills,
         SwitchoverRequest switchoverRequest,
         @Nullable HostPort metrics,
-        long writableUntilMillis) {
+        long writableUntilMillis,
+        long restartId) {
     public AgentStatus {
         kills = List.copyOf(kills);
     }
@@ -51,6 +54,7 @@ public record AgentStatus(
                 List.of(),
                 SwitchoverRequest.NONE,
                 null,
+                0,
                 0);
     }
 }

@@ -27,9 +27,28 @@ public final class LeaseEvidence {
 
     /**
      * The time by which the latest lease that the member can hold has certainly expired, on this master's clock.
-     * Model rule: {@code NEW_LEADER_WAITS}.
+     * Model rule: {@code WAIT_FOR_RESTART}.
      */
     public long leaseEndNanos(String member) {
+        return ordinaryLeaseEndNanos(member) + restartNanos(member);
+    }
+
+    /** True if the primary's agent may be restarting, and its restart lease has not expired. */
+    public boolean isAgentRestarting() {
+        String primary = snapshot.adopted().primary();
+        return restartNanos(primary) > 0 && !leaseExpired(primary);
+    }
+
+    /** How much longer than an ordinary lease the member's may be. */
+    private long restartNanos(String member) {
+        Group group = snapshot.group();
+        return group != null && member.equals(group.primary()) && group.primaryTerm().restartId() != 0
+                ? snapshot.settings().restartWaitNanos() - snapshot.settings().leaseWaitNanos()
+                : 0;
+    }
+
+    /** As {@link #leaseEndNanos}, without a restart lease. Model rule: {@code NEW_LEADER_WAITS}. */
+    long ordinaryLeaseEndNanos(String member) {
         Long grantedNanos = snapshot.observations().leases().grantedNanos(member);
         long electedNanos = snapshot.leadership().leaderSinceNanos();
         long lastGrantNanos = grantedNanos == null ? electedNanos : Math.max(grantedNanos, electedNanos);
@@ -52,7 +71,7 @@ public final class LeaseEvidence {
                 ? end
                 : Math.max(
                         end,
-                        Math.min(end, semiSyncUntilNanos + snapshot.settings().leaseWaitNanos())
+                        Math.min(end, semiSyncUntilNanos + snapshot.settings().leaseWaitNanos() + restartNanos(member))
                                 + snapshot.settings().fenceWaitNanos());
     }
 

@@ -24,6 +24,7 @@ public final class LeaseLedger {
 
     private long acksLoweredNanos = Long.MIN_VALUE;
     private long peerDroppedNanos = Long.MIN_VALUE;
+    private long restartLoggedNanos = Long.MIN_VALUE;
     private long semiSyncUntilNanos = Long.MIN_VALUE;
     private boolean commitsWait;
 
@@ -49,6 +50,11 @@ public final class LeaseLedger {
      */
     public long peerDroppedNanos() {
         return peerDroppedNanos;
+    }
+
+    /** When this master applied the latest change of the restart lease; {@link Long#MIN_VALUE} for never. */
+    public long restartLoggedNanos() {
+        return restartLoggedNanos;
     }
 
     /** The latest time at which the log may have required acks for commits; {@link Long#MIN_VALUE} for never. */
@@ -87,6 +93,9 @@ public final class LeaseLedger {
     public void onApplied(@Nullable Group previous, Group group, long nowNanos) {
         if (previous != null && group.requiredAcks() < previous.requiredAcks()) {
             acksLoweredNanos = Math.max(acksLoweredNanos, nowNanos);
+        }
+        if (previous != null && group.primaryTerm().restartId() != previous.primaryTerm().restartId()) {
+            restartLoggedNanos = nowNanos;
         }
         commitsWait = group.commitsWait();
         if (commitsWait || (previous == null ? !group.isJustAdopted() : previous.commitsWait())) {

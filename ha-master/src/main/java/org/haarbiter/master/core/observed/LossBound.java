@@ -106,9 +106,13 @@ public final class LossBound {
                 : reportedNanos;
     }
 
-    /** When the primary's last lease ends or has ended. One from its peers counts until a failover has ended it. */
+    /**
+     * When the primary's last lease ends or has ended. One from its peers counts until a failover has ended it. A restart
+     * lease counts as an ordinary one, as the documentation says: its 20 s would rule out every replica of a host that
+     * is shut down after its agent, whereas a running host's next agent uses only what its start has taken.
+     */
     private long lastLeaseEndNanos() {
-        long endNanos = leases.leaseEndNanos(snapshot.adopted().primary());
+        long endNanos = leases.ordinaryLeaseEndNanos(snapshot.adopted().primary());
         if (!(snapshot.adopted().phase() instanceof Phase.Sealing)) {
             // Counting only reported grants would allow a failover at the end of a long network outage of the whole
             // group, or from a server whose agent was stopped long ago.

@@ -139,6 +139,11 @@ public record RuleSettings(
         return Nanos.ofMillis(leaseMillis) * (1_000 + maxClockDriftPerMille) / 1_000;
     }
 
+    /** The same for a restart lease. */
+    long restartWaitNanos() {
+        return Nanos.ofMillis(Leases.restartMillis(leaseMillis)) * (1_000 + maxClockDriftPerMille) / 1_000;
+    }
+
     /**
      * The time after lease expiry by which a primary whose commits wait for acks is certainly fenced, in nanoseconds.
      */

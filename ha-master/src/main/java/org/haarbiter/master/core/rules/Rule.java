@@ -126,6 +126,10 @@ public enum Rule {
             "If an external change lowers the required acks, the log records that before the setting is restored.",
             Scope.NOT_SHARDS,
             SemiSyncRules::checkDrift),
+    UPDATE_RESTART_LEASE(
+            "When the primary's agent stops gracefully, the log records a lease that is 20 s longer, until the next agent no longer needs it.",
+            Scope.NOT_SHARDS,
+            RestartLeaseRule::check),
     PAUSE_EXPIRED("A pause with a duration ends automatically when it expires.", PauseRules::checkPauseExpired),
     DOWNTIME_EXPIRED("A member's downtime ends automatically when it expires.", PauseRules::checkDowntimeExpired),
     DRILL(

@@ -89,6 +89,8 @@ public record Group(
      *     are missing; empty if there are none. Otherwise {@code requiredAcks} proves nothing
      * @param configEpoch in a Redis Cluster shard, the primary's configuration epoch when it was logged; otherwise 0. A
      *     claim to the shard's slots at a lower epoch is outdated
+     * @param restartId the {@linkplain org.haarbiter.common.model.Leases#restartMillis restart lease} that the primary
+     *     may hold; 0 for none
      */
     public record PrimaryTerm(
             String primary,
@@ -98,7 +100,8 @@ public record Group(
             SelectionLineage lineage,
             SortedSet<String> peers,
             String unmanagedAcks,
-            long configEpoch) {
+            long configEpoch,
+            long restartId) {
         public PrimaryTerm {
             peers = Collections.unmodifiableSortedSet(new TreeSet<>(peers));
         }
@@ -540,11 +543,16 @@ public record Group(
         return with(builder -> builder.peers = newPeers);
     }
 
+    Group withRestartId(long restartId) {
+        return with(builder -> builder.restartId = restartId);
+    }
+
     Group withPrimary(String newPrimary, String instance, int newRequiredAcks, String newMinPosition, Phase newPhase) {
         return with(builder -> {
             if (!newPrimary.equals(primaryTerm.primary())) {
                 // The new minimum position has the old primary's acknowledged writes, or their loss was accepted.
                 builder.unmanagedAcks = "";
+                builder.restartId = 0;
             }
             builder.primary = newPrimary;
             // Promotion ends the member's downtime.

@@ -28,6 +28,7 @@ final class GroupBuilder {
     SortedSet<String> peers;
     String unmanagedAcks;
     long configEpoch;
+    long restartId;
 
     @Nullable
     Pause pause;
@@ -62,6 +63,7 @@ final class GroupBuilder {
         this.peers = original.primaryTerm().peers();
         this.unmanagedAcks = original.primaryTerm().unmanagedAcks();
         this.configEpoch = original.primaryTerm().configEpoch();
+        this.restartId = original.primaryTerm().restartId();
         this.pause = original.maintenance().pause();
         this.downtimes = original.maintenance().downtimes();
         this.consecutiveFailovers = original.history().consecutiveFailovers();
@@ -93,7 +95,8 @@ final class GroupBuilder {
                         lineage,
                         peers,
                         unmanagedAcks,
-                        configEpoch),
+                        configEpoch,
+restartId),
                 phase,
                 members,
                 new Group.Maintenance(pause, downtimes, overrides),

@@ -149,7 +149,8 @@ public final class MemberEntries {
                             SelectionLineage.NONE,
                             new TreeSet<>(),
                             "",
-                            initial.configEpoch()),
+                            initial.configEpoch(),
+                            0),
                     new Phase.Promoting(""),
                     members,
                     outdated == null

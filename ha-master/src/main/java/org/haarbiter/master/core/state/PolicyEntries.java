@@ -154,4 +154,27 @@ public final class PolicyEntries {
             return GroupChange.of(current.withPeers(peers), message, "peers", names);
         }
     }
+
+    /**
+     * The primary's agent may get a {@linkplain org.haarbiter.common.model.Leases#restartMillis restart lease}, or holds
+     * none any more.
+     *
+     * @param restartId the lease's ID; 0 for none
+     */
+    @LogEntry.Kind("restart-lease-changed")
+    public record RestartLeaseChanged(String group, long epoch, long restartId, long timestampMillis)
+            implements AtEpoch {
+        @Override
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!current.phase().isSteady() || current.primaryTerm().restartId() == restartId) {
+                return null;
+            }
+            return GroupChange.of(
+                    current.withRestartId(restartId),
+                    "the agent of " + current.primary()
+                            + (restartId == 0
+                                    ? " is running again, and has an ordinary lease"
+                                    : " is stopping, and gets a longer lease for its restart"));
+        }
+    }
 }

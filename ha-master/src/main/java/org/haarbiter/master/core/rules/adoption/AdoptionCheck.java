@@ -185,7 +185,7 @@ public final class AdoptionCheck {
                 policy,
                 1,
                 new Group.PrimaryTerm(
-                        primary.member(), primary.instance(), 0, "", SelectionLineage.NONE, new TreeSet<>(), "", 0),
+                        primary.member(), primary.instance(), 0, "", SelectionLineage.NONE, new TreeSet<>(), "", 0, 0),
                 new Phase.Steady(),
                 members,
                 new Group.Maintenance(null, new TreeMap<>(), OperatorOverrides.NONE),

@@ -46,6 +46,13 @@ public final class PrimaryUnreachableRule {
                     cause + "; but some of its nodes are running, and may accept writes until the agent of the elected"
                             + " node fences them (start that agent or let it log in, or stop the nodes)");
         }
+        if (snapshot.leases().isAgentRestarting()
+                && group.protocol().streamed()
+                && group.durability() == Durability.LOSSLESS) {
+            // No replica could show that the cluster is serving, and the selection would wait for the lease anyway.
+            return new Block(
+                    cause + "; but its agent is restarting", false, snapshot.leases().leaseEndNanos(primary));
+        }
         if (snapshot.suspectedPartition() != null) {
             return new Block(cause + "; but " + snapshot.suspectedPartition());
         }

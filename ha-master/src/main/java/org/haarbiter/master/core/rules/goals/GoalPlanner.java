@@ -479,7 +479,8 @@ public final class GoalPlanner {
                         peers(group, reports, settings),
                         LostAckCheck.replicatedPosition(group, lastReport, reports, term, settings),
                         writerId(group),
-                        group.phase() instanceof Phase.Preparing),
+                        group.phase() instanceof Phase.Preparing,
+                        group.primaryTerm().restartId()),
                 "primary of epoch " + group.epoch());
     }
 

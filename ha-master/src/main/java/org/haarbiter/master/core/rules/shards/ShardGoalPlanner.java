@@ -44,7 +44,8 @@ public final class ShardGoalPlanner {
                                     group.phase() instanceof Phase.Preparing
                                             || group.phase() instanceof Phase.Draining
                                             || (group.phase() instanceof Phase.Electing election
-                                                    && election.role() == TargetRole.ELECT)),
+                                                    && election.role() == TargetRole.ELECT),
+0),
                             "primary of epoch " + group.epoch());
         }
 
