@@ -41,7 +41,7 @@ public final class PrimaryProber {
     private final long intervalNanos;
     private final long retryNanos;
 
-    /** How long probing continues without a pong. By then the masters' heartbeat timeout has passed. */
+    /** How long probing continues without a pong. By then the masters have replaced a silent host. */
     private final long maxProbingNanos;
 
     private final WindowedMax responseNanos = new WindowedMax();
@@ -72,10 +72,14 @@ public final class PrimaryProber {
         this.timeoutNanos = AgentTimeouts.nanos(timeouts.suspicionTimeoutMillis());
         this.intervalNanos = timeouts.suspicionIntervalNanos();
         this.retryNanos = timeoutNanos / PROBES_PER_TIMEOUT;
-        this.maxProbingNanos = AgentTimeouts.nanos(timeouts.leaseMillis());
+        this.maxProbingNanos = 2 * AgentTimeouts.nanos(timeouts.leaseMillis());
     }
 
     void onGoal(Goal goal, long nowNanos) {
+        if (goal.role() == TargetRole.SEALED && goal.epoch() == epoch + 1) {
+            // The failover waits longer for a host that shows signs of life.
+            return;
+        }
         Peer peer = timeoutNanos > 0
                         && goal.role() == TargetRole.REPLICA
                         && !goal.peers().peers().isEmpty()

@@ -1,8 +1,8 @@
 package org.haarbiter.master.core.observed;
 
+import org.haarbiter.master.core.state.Group;
 import org.haarbiter.common.model.Leases;
 import org.haarbiter.common.model.goal.StampAuthenticator;
-import org.haarbiter.common.model.report.WatchdogStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,12 +36,6 @@ public record RuleSettings(
         HookTimeouts hooks,
         RebuildLimits rebuilds,
         StampAuthenticator stamps) {
-    /**
-     * The time from the kill of an agent to the first heartbeat of the next one. With the stop hook, it was measured at
-     * 2.6 s.
-     */
-    private static final long AGENT_RESTART_MILLIS = 3_000;
-
     /** Uses the default limits on automatic rebuilds, and authenticates no agent. */
     public RuleSettings(
             int heartbeatTimeoutMillis,
@@ -151,19 +145,8 @@ public record RuleSettings(
         return Nanos.ofMillis(Leases.fencingMillis(leaseMillis)) * (1_000 + maxClockDriftPerMille) / 1_000;
     }
 
-    /**
-     * How long a group that can lose writes waits for an unreachable primary. After a pause as long as the lease, its
-     * next heartbeat may still wait for TCP's retransmission.
-     */
-    public long returnTimeoutMillis() {
-        return (long) leaseMillis + heartbeatTimeoutMillis;
-    }
-
-    /**
-     * How long after the last heartbeat such a group selects another primary. A watchdog cannot tell a paused host from
-     * a hung agent, and kills the agent as it resumes, so that only the next one reports.
-     */
-    public long returnTimeoutMillis(WatchdogStatus watchdog) {
-        return returnTimeoutMillis() + (watchdog.killsHungAgent() ? AGENT_RESTART_MILLIS : 0);
+    /** The longest pause of its primary that a group which can lose writes waits for, in ms. */
+    public long maxPauseMillis(Group group) {
+        return leaseMillis;
     }
 }

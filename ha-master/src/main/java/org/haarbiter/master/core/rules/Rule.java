@@ -158,7 +158,7 @@ public enum Rule {
             Scope.NOT_SHARDS,
             PrimaryFailureRules::checkReset),
     PRIMARY_UNREACHABLE(
-            "When the primary is unreachable from both the masters and its replicas, a replica is promoted. A lossless group does not wait for the heartbeat timeout if the primary's host responds to no probe from its replicas. A group that can lose writes waits for a lease and a heartbeat timeout, and selects its candidate 3 s later if the primary's agent has a watchdog.",
+            "When the primary is unreachable from both the masters and its replicas, a replica is promoted. A lossless group does not wait for the heartbeat timeout if the primary's host responds to no probe from its replicas. A group that can lose writes waits for its max-pause-millis if the host responds to no such probe. Otherwise it waits a heartbeat timeout longer, and selects its candidate another 3 s later if the primary's agent has a watchdog.",
             snapshot -> snapshot.adopted().protocol().usesLeases()
                     ? PrimaryUnreachableRule.check(snapshot)
                     : ShardRules.checkUnreachable(snapshot)),

@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.rules.failover;
 
+import org.haarbiter.master.core.observed.PauseAllowance;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.DurationFormat;
@@ -56,6 +57,7 @@ public final class PrimaryUnreachableRule {
         if (snapshot.suspectedPartition() != null) {
             return new Block(cause + "; but " + snapshot.suspectedPartition());
         }
+        ReceivedReport primaryReport = snapshot.reportOf(primary);
         for (Member replica : snapshot.reachableReplicas()) {
             ReceivedReport lastReport = snapshot.reports().get(replica.name());
             // A stream consumer does not receive from the primary.
@@ -70,6 +72,10 @@ public final class PrimaryUnreachableRule {
                 continue;
             }
             if (group.durability() != Durability.LOSSLESS) {
+                // A replica knows the time of its last contact only to within two of its probes.
+                if (primaryReport != null && PauseAllowance.findsHostSilent(group, lastReport, primaryReport)) {
+                    continue;
+                }
                 return new Block(cause + "; but replica " + replica.name() + " is still in contact with its server, so "
                         + (unconnected == null ? "its agent is down or partitioned and " : "")
                         + "the server may be accepting writes");
@@ -85,21 +91,23 @@ public final class PrimaryUnreachableRule {
                         + " still receives data from its server, so only its agent may have failed");
             }
         }
-        ReceivedReport primaryReport = snapshot.reportOf(primary);
         if (primaryReport == null) {
             return FailoverInitiator.startIfReady(snapshot, Trigger.PRIMARY_UNREACHABLE, cause);
         }
         return FailoverInitiator.startUnlessPaused(
-                snapshot,
-                Trigger.PRIMARY_UNREACHABLE,
-                cause,
-                primaryReport.arrivedNanos()
-                        + Nanos.ofMillis(snapshot.settings().returnTimeoutMillis()),
-                0);
+                snapshot, Trigger.PRIMARY_UNREACHABLE, cause, PauseAllowance.failoverNanos(snapshot, primaryReport), 0);
+    }
+
+    /** True if the replicas' probes of the primary's host can shorten a failover. */
+    public static boolean usesHostProbes(Group group) {
+        return failsOverEarly(group)
+                || (group.durability() != Durability.LOSSLESS
+                        && group.protocol().usesLeases()
+                        && !group.protocol().streamed());
     }
 
     /** True if the group need not wait for the heartbeat timeout, because sealing alone stops the old primary. */
-    public static boolean usesHostProbes(Group group) {
+    private static boolean failsOverEarly(Group group) {
         return group.isLosslessByAcks() && group.replicas().size() >= MIN_PROBING_REPLICAS;
     }
 
@@ -112,16 +120,13 @@ public final class PrimaryUnreachableRule {
         Group group = snapshot.adopted();
         String primary = group.primary();
         ReceivedReport primaryReport = snapshot.reportOf(primary);
-        if (primaryReport == null || !usesHostProbes(group) || group.requiredAcks() == 0) {
+        if (primaryReport == null || !failsOverEarly(group) || group.requiredAcks() == 0) {
             return new Skip(primary + " is reachable");
         }
         List<String> reporters = new ArrayList<>();
         for (Member replica : snapshot.reachableReplicas()) {
             ReceivedReport lastReport = snapshot.reportOf(replica.name());
-            // A later heartbeat shows that the primary is only cut off from its replicas: see IsolatedPrimaryRule.
-            if (lastReport != null
-                    && lastReport.report().agentStatus().primaryUnreachableEpoch() == group.epoch()
-                    && lastReport.sinceNanos(MemberClock.PRIMARY_UNREACHABLE) > primaryReport.arrivedNanos()) {
+            if (lastReport != null && PauseAllowance.findsHostSilent(group, lastReport, primaryReport)) {
                 reporters.add(replica.name());
             }
         }

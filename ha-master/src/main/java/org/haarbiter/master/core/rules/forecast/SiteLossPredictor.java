@@ -1,5 +1,7 @@
 package org.haarbiter.master.core.rules.forecast;
 
+import org.haarbiter.master.core.rules.failover.PrimaryUnreachableRule;
+import org.haarbiter.master.core.observed.PauseAllowance;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -271,12 +273,24 @@ public final class SiteLossPredictor {
                 .toList();
     }
 
+    /** How long a group that can lose writes waits for a lost primary. */
+    private long unreachableMillis() {
+        if (!PrimaryUnreachableRule.usesHostProbes(group)
+                || !now.leases().acceptsPeerRequests(group.primary())) {
+            return PauseAllowance.agentNanos(now, primary) / 1_000_000;
+        }
+        // The replicas' suspicion timeout is about one heartbeat interval in every profile.
+        return Math.max(
+                now.settings().maxPauseMillis(group) + now.settings().waits().heartbeatIntervalMillis(),
+                GoalPlanner.steadyLeaseMillis(group, primary.report(), now.settings()));
+    }
+
     private SiteLossForecast withFailoverTo(List<Member> candidates) {
         Member candidate = candidates.get(0);
         long cooldownMillis = now.cooldownRemainingMillis(Trigger.PRIMARY_UNREACHABLE);
         // Sealed replicas stop a primary that waits for acks. Any other one must lose its lease.
         long detectionMillis = group.durability() != Durability.LOSSLESS
-                ? now.settings().returnTimeoutMillis(primary.report().watchdog())
+                ? unreachableMillis()
                 : Math.max(
                         now.settings().heartbeatTimeoutMillis(),
                         group.isLosslessByAcks()

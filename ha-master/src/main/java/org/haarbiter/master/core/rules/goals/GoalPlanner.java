@@ -502,7 +502,7 @@ public final class GoalPlanner {
         return shortened ? Math.min(requested, settings.leaseMillis()) : settings.leaseMillis();
     }
 
-    /** The primary's agent, if the replicas' probes of its host can start a failover. */
+    /** The primary's agent, if the replicas' probes of its host can shorten a failover. */
     private static PeerList primaryToProbe(Group group, @Nullable ReceivedReport primary) {
         HostPort agent =
                 primary == null ? null : primary.report().peerLeaseStatus().agent();

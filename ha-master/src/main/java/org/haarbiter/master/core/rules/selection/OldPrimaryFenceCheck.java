@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.rules.selection;
 
+import org.haarbiter.master.core.observed.PauseAllowance;
 import org.haarbiter.common.model.report.StateCause;
 import org.haarbiter.common.model.report.WatchdogStatus;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -58,9 +59,7 @@ final class OldPrimaryFenceCheck {
                 || snapshot.isFresh(primary)) {
             return null;
         }
-        WatchdogStatus watchdog = lastReport.report().watchdog();
-        long returnNanos =
-                lastReport.arrivedNanos() + Nanos.ofMillis(snapshot.settings().returnTimeoutMillis(watchdog));
+        long returnNanos = PauseAllowance.selectionNanos(snapshot, lastReport);
         return snapshot.nowNanos() < returnNanos
                 ? new Block(
                         "waiting for " + primary + " to return, because a failover could lose its last writes",

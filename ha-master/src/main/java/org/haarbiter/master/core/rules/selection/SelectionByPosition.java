@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.rules.selection;
 
+import org.haarbiter.master.core.observed.PauseAllowance;
 import java.util.List;
 import java.util.function.BiPredicate;
 import java.util.stream.Collectors;
@@ -79,9 +80,7 @@ final class SelectionByPosition {
                                     "it responds again, and has every write that it acknowledged"));
         }
         // It may not be receiving the leader's responses.
-        long timeoutNanos = Nanos.ofMillis(
-                snapshot.settings().returnTimeoutMillis(primary.report().watchdog()));
-        return snapshot.phaseNanos() < timeoutNanos
+        return snapshot.phaseNanos() < PauseAllowance.agentNanos(snapshot, primary)
                 ? new Block(group.primary()
                         + " responds again; waiting for it to be fenced, so that it can stay the primary")
                 : null;
