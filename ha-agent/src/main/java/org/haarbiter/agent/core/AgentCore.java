@@ -84,7 +84,7 @@ public final class AgentCore {
     private long requestedRestartId;
 
     private boolean successorReady;
-    private long watchdogLeaseMillis;
+    private long enforcedLeaseMillis;
     private String logTruncation = "";
     private List<ServerKill> kills = List.of();
     private long writableUntilMillis;
@@ -124,6 +124,7 @@ public final class AgentCore {
         this.session = session;
         this.startNanos = nowNanos;
         this.timeouts = timeouts;
+        this.enforcedLeaseMillis = timeouts.minLeaseMillis();
         this.prober = new PrimaryProber(timeouts);
         this.heartbeats = new HeartbeatTracker(session, AgentTimeouts.nanos(timeouts.leaseMillis()));
         this.lease = new WriteLease(timeouts);
@@ -644,11 +645,11 @@ public final class AgentCore {
     // The write lease.
 
     /**
-     * Sets the shortest lease within which the watchdog fences the server of a failed agent, in ms. No shorter one is
+     * Sets the shortest lease that a watchdog or the kernel enforces if this agent fails, in ms. No shorter one is
      * requested.
      */
-    public void setWatchdogLeaseMillis(long millis) {
-        watchdogLeaseMillis = millis;
+    public void setEnforcedLeaseMillis(long millis) {
+        enforcedLeaseMillis = millis;
     }
 
     /**
@@ -961,7 +962,7 @@ public final class AgentCore {
                 grantor.peerLeaseStatus(currentGoal, clock.nanos()),
                 new AgentStatus(
                         stamp,
-                        stopping ? 0 : lease.desiredMillis(watchdogLeaseMillis, clock.nanos()),
+                        stopping ? 0 : lease.desiredMillis(enforcedLeaseMillis, clock.nanos()),
                         prober.unreachableEpoch(),
                         reconciler.reportedFailure(),
                         reconciler.acksDisabled(server, currentGoal),

@@ -182,7 +182,8 @@ final class FencingPolicy {
         // A hung server may resume and write.
         boolean writable = server.state() != ServerState.DEAD && (server.writable() || state.leftWritable());
         return previouslyAdopted && writable && timedOut
-                ? Step.Fence.provisional(knownEpoch, "no leader has confirmed the server as primary since the agent started")
+                ? Step.Fence.provisional(
+                        knownEpoch, "no leader has confirmed the server as primary since the agent started")
                 : null;
     }
 

@@ -124,13 +124,13 @@ final class WriteLease {
      * The lease to request, in ms; 0 for the full lease. The shortest one shortens a failover that waits for it, but
      * would fence the server needlessly while renewals are late.
      *
-     * @param watchdogMillis the lease that the watchdog needs to fence the server in time
+     * @param enforcedMillis the shortest lease that is enforced if the agent fails
      */
-    long desiredMillis(long watchdogMillis, long nowNanos) {
-        long minMillis = Math.max(timeouts.minLeaseMillis(), watchdogMillis);
-        return minMillis >= timeouts.leaseMillis() || renewalGapNanos.max(nowNanos) > AgentTimeouts.nanos(minMillis) / 3
+    long desiredMillis(long enforcedMillis, long nowNanos) {
+        long lateNanos = AgentTimeouts.nanos(Math.max(timeouts.minLeaseMillis(), enforcedMillis)) / 3;
+        return enforcedMillis >= timeouts.leaseMillis() || renewalGapNanos.max(nowNanos) > lateNanos
                 ? 0
-                : minMillis;
+                : enforcedMillis;
     }
 
     /** Revokes the lease: writes may no longer be enabled. The server may stay writable until the original expiry. */

@@ -1,6 +1,5 @@
 package org.haarbiter.agent.daemon;
 
-import org.haarbiter.agent.engine.GracePeriod;
 import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.Future;
 import java.nio.file.Path;
@@ -30,6 +29,7 @@ import org.haarbiter.agent.core.Step;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ErrantTransactions;
+import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.RebuildOptions;
 import org.haarbiter.common.join.JoinProgress;
@@ -377,7 +377,13 @@ public final class AgentLoop implements AutoCloseable {
             if (virtualIps != null) {
                 virtualIps.update(virtualIpInput(now));
             }
-            replyGate.update(core.isWritableWithoutAcks(), core.writeStatus(now), core.leaseRemainingNanos(now), now);
+            Goal goal = core.goal();
+            replyGate.update(
+                    core.isWritableWithoutAcks(),
+                    core.writeStatus(now),
+                    goal == null ? 0 : goal.leaseMillis(),
+                    core.leaseRemainingNanos(now),
+                    now);
             lastGraceNanos = core.graceNanos(now) > 0 ? now : lastGraceNanos;
             if (fenceStartNanos == 0 || now - Math.max(fenceStartNanos, lastGraceNanos) < FENCE_STUCK_NANOS) {
                 watchdog.recordProgress(now);
@@ -396,7 +402,11 @@ public final class AgentLoop implements AutoCloseable {
         // A starved agent must not be killed, and its server fenced, while most of a restart lease is left.
         boolean unhurried = core.restartId() != 0 && watchdog.allowsRelaxedTimeout(core.leaseEndNanos(), now);
         watchdog.selectTimeout(
-                core.mayNeedFence() && !unhurried, core.commitsWaitForAcks(), core.goal() != null || unhurried, now);
+                core.mayNeedFence() && !unhurried,
+                core.commitsWaitForAcks(),
+                core.goal() != null || unhurried,
+                replyGate.isStrict(),
+                now);
     }
 
     private VirtualIpPolicy.Input virtualIpInput(long now) {

@@ -14,7 +14,6 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -236,8 +235,7 @@ public final class AgentNode implements AutoCloseable {
         this.replyGate = new ReplyGateHolder(
                 identity.address(), virtualIps == null ? List.of() : virtualIps.addresses(), timing);
         engine.onKill(this::onServerKilled);
-        LeaseHandoverFile.Handover handover =
-                leaseHandover.consume(timing.leaseMillis());
+        LeaseHandoverFile.Handover handover = leaseHandover.consume(timing.leaseMillis());
         long handedOverNanos = handover.remainingNanos();
         long now = Ticker.SYSTEM.nanos();
         this.epochWriter = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-epoch"));
@@ -294,7 +292,10 @@ public final class AgentNode implements AutoCloseable {
             masters.close();
             if (handedOverNanos != Long.MIN_VALUE) {
                 // Restore the lease for the next start attempt.
-                leaseHandover.write(now + handedOverNanos - Ticker.SYSTEM.nanos(), handover.fenceGraceNanos(), handover.restartId());
+                leaseHandover.write(
+                        now + handedOverNanos - Ticker.SYSTEM.nanos(),
+                        handover.fenceGraceNanos(),
+                        handover.restartId());
             }
             throw e;
         }
@@ -583,7 +584,7 @@ public final class AgentNode implements AutoCloseable {
             connectivityChecker.onReplicationStatus(server.replication());
         }
         WatchdogStatus protection = watchdog.status();
-        core.setWatchdogLeaseMillis((long) protection.withinMillis() + heartbeatIntervalMillis);
+        core.setEnforcedLeaseMillis(replyGate.enforcedLeaseMillis(protection.withinMillis()));
         core.setKills(killFile.kills());
         core.setWritableUntilMillis(lastWrite.update(
                 server.state() == ServerState.RUNNING && server.writable(),

@@ -1,18 +1,18 @@
 package org.haarbiter.agent.daemon;
 
-import org.haarbiter.common.settings.Timing;
-import org.haarbiter.agent.state.LeaseHandoverFile;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.haarbiter.agent.core.HandedOverLease;
 import org.haarbiter.agent.state.EpochFile;
+import org.haarbiter.agent.state.LeaseHandoverFile;
 import org.haarbiter.common.logging.Logging;
 import org.haarbiter.common.model.report.SwitchoverRequest;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.settings.Timing;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

@@ -1,6 +1,5 @@
 package org.haarbiter.agent.daemon;
 
-import java.util.concurrent.TimeoutException;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -13,6 +12,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.haarbiter.agent.core.AgentCore.WriteStatus;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.ReplyGate;
@@ -27,8 +27,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Keeps a {@link ReplyGate} in front of a primary that only its lease stops. The loop's thread calls {@link #update}.
- * The gate is installed and removed on another thread, because the kernel may block; its queue gets one task for each
- * promotion and each fence, and holds at most one periodic check.
+ * The gate is installed and removed on another thread, because the kernel may block; its queue gets a task for each
+ * promotion, fence and change of the lease, and holds at most one periodic check.
  *
  * <p>The gate of a paused host closes before the lease ends. The agent releases withheld replies only while writes are
  * allowed. It discards them once the server is fenced, by a reset of all connections, unless a lease follows at once.
@@ -43,14 +43,11 @@ final class ReplyGateHolder {
 
     private final HostPort address;
     private final List<InetAddress> virtualIps;
-    private final ReplyGate.Timeouts timeouts;
+    private final Timing timing;
     private final long renewalIntervalNanos;
 
     /** How long a fenced server's replies wait for a lease. Their discarding also closes the replication links. */
     private final long discardDelayNanos;
-
-    /** With less of the lease left, the long timeout could outlast it. */
-    private final long minLongLeaseNanos;
 
     private final ExecutorService executor = new ThreadPoolExecutor(
             0, 1, 1, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), DaemonThreads.factory("reply-gate"));
@@ -60,6 +57,8 @@ final class ReplyGateHolder {
 
     // Guarded by this.
     private boolean wanted;
+    private ReplyGate.Timeouts timeouts;
+    private long watchdogLeaseMillis;
     private long renewedNanos;
     private boolean longTimeout = true;
     private long dueNanos = Long.MAX_VALUE;
@@ -79,24 +78,52 @@ final class ReplyGateHolder {
     ReplyGateHolder(HostPort address, List<InetAddress> virtualIps, Timing timing) {
         this.virtualIps = List.copyOf(virtualIps);
         this.address = address;
-        int budgetMillis = timing.fenceBudgetMillis();
-        int intervalMillis = timing.heartbeatIntervalMillis();
-        // A lease that is renewed on time outlasts the long timeout. The fence starts one short timeout before the
-        // lease ends.
-        long longMillis = (long) timing.minLeaseMillis() - Math.max(budgetMillis, 2 * intervalMillis);
-        this.timeouts = new ReplyGate.Timeouts(longMillis, budgetMillis);
-        this.renewalIntervalNanos = TimeUnit.MILLISECONDS.toNanos(budgetMillis) / RENEWALS_PER_SHORT_TIMEOUT;
-        this.discardDelayNanos = TimeUnit.MILLISECONDS.toNanos(2L * intervalMillis);
-        this.minLongLeaseNanos = TimeUnit.MILLISECONDS.toNanos(longMillis + intervalMillis / 2 - budgetMillis);
+        this.timing = timing;
+        this.timeouts = timeoutsFor(timing.leaseMillis());
+        this.renewalIntervalNanos =
+                TimeUnit.MILLISECONDS.toNanos(timing.fenceBudgetMillis()) / RENEWALS_PER_SHORT_TIMEOUT;
+        this.discardDelayNanos = TimeUnit.MILLISECONDS.toNanos(2L * timing.heartbeatIntervalMillis());
+    }
+
+    /**
+     * A lease that is renewed on time outlasts the long timeout. The fence starts one short timeout before the lease
+     * ends.
+     */
+    private ReplyGate.Timeouts timeoutsFor(long leaseMillis) {
+        long budgetMillis = timing.fenceBudgetMillis();
+        return new ReplyGate.Timeouts(
+                leaseMillis - Math.max(budgetMillis, 2L * timing.heartbeatIntervalMillis()),
+                budgetMillis,
+                leaseMillis < Math.max(timing.minLeaseMillis(), watchdogLeaseMillis));
+    }
+
+    /**
+     * The shortest lease that is enforced if the agent fails, in ms. Under a lease that is too short for the watchdog,
+     * the gate is strict.
+     *
+     * @param watchdogMillis how long the watchdog needs to fence the server; 0 if there is none
+     */
+    synchronized long enforcedLeaseMillis(long watchdogMillis) {
+        watchdogLeaseMillis = Math.min(timing.leaseMillis(), watchdogMillis + timing.heartbeatIntervalMillis());
+        return wanted && gate != null
+                ? timing.shortestLeaseMillis()
+                : Math.max(timing.minLeaseMillis(), watchdogLeaseMillis);
+    }
+
+    /** True if the kernel enforces the lease for other hosts, so that a watchdog is not needed in time. */
+    synchronized boolean isStrict() {
+        ReplyGate installed = gate;
+        return wanted && installed != null && installed.timeouts().strict();
     }
 
     /**
      * Passes on the agent's state. Does not block.
      *
      * @param writable see {@link org.haarbiter.agent.core.AgentCore#isWritableWithoutAcks}
+     * @param leaseMillis the duration of the lease in the latest goal
      * @param leaseNanos see {@link org.haarbiter.agent.core.AgentCore#leaseRemainingNanos}
      */
-    synchronized void update(boolean writable, WriteStatus writes, long leaseNanos, long nowNanos) {
+    synchronized void update(boolean writable, WriteStatus writes, long leaseMillis, long leaseNanos, long nowNanos) {
         dueNanos = Long.MAX_VALUE;
         if (executor.isShutdown()) {
             return;
@@ -108,12 +135,14 @@ final class ReplyGateHolder {
         if (mayHaveLeftover && !releaseLeftover(writes, nowNanos)) {
             return;
         }
-        if (writable != wanted) {
+        ReplyGate.Timeouts desired = allowed && leaseMillis > 0 ? timeoutsFor(leaseMillis) : timeouts;
+        if (writable != wanted || (writable && !desired.equals(timeouts))) {
             wanted = writable;
+            timeouts = desired;
             renewedNanos = nowNanos;
             checkedNanos = nowNanos;
             longTimeout = true;
-            executor.execute(writable ? this::install : this::remove);
+            executor.execute(writable ? () -> install(desired) : this::remove);
             return;
         }
         if (!writable || !allowed) {
@@ -121,9 +150,11 @@ final class ReplyGateHolder {
         }
         if (nowNanos - checkedNanos >= CHECK_INTERVAL_NANOS && check.isDone()) {
             checkedNanos = nowNanos;
-            check = executor.submit(this::installIfMissing);
+            check = executor.submit(() -> installIfMissing(desired));
         }
-        renew(leaseNanos >= minLongLeaseNanos, nowNanos);
+        // With less of the lease left, the long timeout could outlast it.
+        long minLongLeaseMillis = timeouts.longMillis() + timing.heartbeatIntervalMillis() / 2 - timeouts.shortMillis();
+        renew(leaseNanos >= TimeUnit.MILLISECONDS.toNanos(minLongLeaseMillis), nowNanos);
     }
 
     private void abandonGate() {
@@ -157,8 +188,8 @@ final class ReplyGateHolder {
             abandonGate();
             Future<Boolean> earlier = shutting;
             // A reload of the firewall may have deleted the table.
-            result = executor.submit(
-                    () -> (earlier != null && earlier.get() && findTable(address) != null) || shut(address, virtualIps));
+            result = executor.submit(() ->
+                    (earlier != null && earlier.get() && findTable(address) != null) || shut(address, virtualIps));
             shutting = result;
         }
         try {
@@ -200,8 +231,10 @@ final class ReplyGateHolder {
             } catch (IOException e) {
                 // A gate that cannot be opened again would cut the clients off.
                 executor.execute(() -> {
-                    logFailure("cannot send a datagram to " + address + ": " + ErrorText.of(e));
-                    remove();
+                    if (installed.equals(gate)) {
+                        logFailure("cannot send a datagram to " + address + ": " + ErrorText.of(e));
+                        remove();
+                    }
                 });
             }
         }
@@ -230,19 +263,20 @@ final class ReplyGateHolder {
         return device != null && !device.isLoopback();
     }
 
-    private void install() {
+    private void install(ReplyGate.Timeouts desired) {
         try {
             InetSocketAddress local = resolve(address);
             if (!canGate(local)) {
                 return;
             }
-            ReplyGate installed = new ReplyGate(local, virtualIps, timeouts);
+            ReplyGate installed = new ReplyGate(local, virtualIps, desired);
+            endRenewals();
             gate = installed;
             installed.renew(true);
             LOG.info(
                     "added an nftables table that withholds the replies of {} after a pause of {} ms",
                     address,
-                    timeouts.longMillis());
+                    desired.longMillis());
             try (ConnectionReset connections = new ConnectionReset(address)) {
                 if (connections.unavailable() != null) {
                     logFailure("the agent cannot reset connections, and so cannot discard withheld replies");
@@ -255,14 +289,14 @@ final class ReplyGateHolder {
     }
 
     /** A reload of the firewall usually deletes all tables, and the cause of a failed installation may have passed. */
-    private void installIfMissing() {
+    private void installIfMissing(ReplyGate.Timeouts desired) {
         ReplyGate installed = gate;
         if (installed != null && ReplyGate.isAbsent(installed.server())) {
             LOG.warn("the nftables table for {} was deleted, probably by a reload of the firewall", address);
             endRenewals();
         }
         if (gate == null) {
-            install();
+            install(desired);
         }
     }
 

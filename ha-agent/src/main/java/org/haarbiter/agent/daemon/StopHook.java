@@ -1,10 +1,9 @@
 package org.haarbiter.agent.daemon;
 
-import org.haarbiter.common.model.HostPort;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.haarbiter.agent.core.AgentCore;
@@ -18,6 +17,7 @@ import org.haarbiter.agent.state.AdoptionMarker;
 import org.haarbiter.agent.state.EpochFile;
 import org.haarbiter.agent.state.KillFile;
 import org.haarbiter.agent.state.MarkerFile;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Deadline;
@@ -253,7 +253,10 @@ final class StopHook {
                 return true;
             }
             try {
-                engine.fenceProvisionally(fenceTimeout, grace(allowsSlowFence(engine, observation), acksOff, lease, start).orElse(withholding));
+                engine.fenceProvisionally(
+                        fenceTimeout,
+                        grace(allowsSlowFence(engine, observation), acksOff, lease, start)
+                                .orElse(withholding));
                 fenced = true;
             } catch (EngineException e) {
                 if (leftToAgent.getAsBoolean()) {

@@ -84,8 +84,9 @@ public final class WatchdogReporter {
      * @param mayNeedFence see {@link org.haarbiter.agent.core.AgentCore#mayNeedFence}
      * @param commitsWait see {@link org.haarbiter.agent.core.AgentCore#commitsWaitForAcks}
      * @param hasGoal true once a leader has responded, and so counts on this agent
+     * @param gated true if the kernel enforces the lease. The agent is then not killed for a short pause of its host
      */
-    void selectTimeout(boolean mayNeedFence, boolean commitsWait, boolean hasGoal, long nowNanos) {
+    void selectTimeout(boolean mayNeedFence, boolean commitsWait, boolean hasGoal, boolean gated, long nowNanos) {
         if (!started) {
             // The loop runs at least twice per timeout, unless it is starved.
             long maxGapNanos = TimeUnit.MILLISECONDS.toNanos(unit.watchdogMillis()) * 3 / 4;
@@ -97,7 +98,7 @@ public final class WatchdogReporter {
         }
         WatchdogTimeout selected = started || hasGoal ? WatchdogTimeout.RELAXED : WatchdogTimeout.STARTING;
         if (mayNeedFence) {
-            selected = started || !commitsWait ? WatchdogTimeout.SHORT : WatchdogTimeout.GRACE;
+            selected = gated || (commitsWait && !started) ? WatchdogTimeout.GRACE : WatchdogTimeout.SHORT;
         }
         if (selected != timeout) {
             unit.setTimeout(server, selected.minMillis(timing), nowNanos);

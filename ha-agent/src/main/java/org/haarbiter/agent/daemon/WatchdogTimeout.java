@@ -10,7 +10,7 @@ enum WatchdogTimeout {
 
     /**
      * The agent is starting, and its primary's commits wait for acks. The masters allow that much more time for a
-     * fence.
+     * fence. Or the kernel enforces the lease.
      */
     GRACE("grace-ping"),
 

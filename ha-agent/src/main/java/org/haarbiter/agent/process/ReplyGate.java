@@ -36,8 +36,8 @@ import java.util.stream.Stream;
  *
  * <p>RENEWAL is the agent's datagram to the server's port, and REPLY a segment from that port, at the server's address
  * or a virtual IP. Each set holds at most the port, which expires from all but {@code armed}. The gate is CLOSED while
- * neither open set holds it. The server's own traffic keeps it open, so a pause of the agent alone stops no client.
- * Changing the table for each renewal instead would make other firewall tools retry their changes.
+ * neither open set holds it. The server's own traffic keeps it open, so a pause of the agent alone stops no client,
+ * unless the gate is {@linkplain Timeouts#strict strict}. Changing the table for each renewal instead would make other firewall tools retry their changes.
  *
  * <p>Only an agent or its stop hook opens a closed gate. It withholds replication too, so the server may have been
  * replaced meanwhile. A table that is restored from saved rules must not cut a server off, though. The chain
@@ -103,10 +103,12 @@ public final class ReplyGate implements Closeable {
      *
      * @param longMillis the gate closes after this long without a {@link #renew} or any data from the server
      * @param shortMillis the same after a short renewal
+     * @param strict true if the server's data does not count, so that the gate also closes if only the agent fails
      */
-    public record Timeouts(long longMillis, long shortMillis) {}
+    public record Timeouts(long longMillis, long shortMillis, boolean strict) {}
 
     private final InetSocketAddress server;
+    private final Timeouts timeouts;
     private final DatagramChannel renewals;
 
     /**
@@ -118,6 +120,7 @@ public final class ReplyGate implements Closeable {
      */
     public ReplyGate(InetSocketAddress server, List<InetAddress> virtualIps, Timeouts timeouts) throws IOException {
         this.server = server;
+        this.timeouts = timeouts;
         this.renewals = DatagramChannel.open();
         try {
             renewals.bind(new InetSocketAddress(server.getAddress(), 0)).configureBlocking(false);
@@ -224,7 +227,7 @@ public final class ReplyGate implements Closeable {
                 join(renewal, length, compare(false, LONG_RENEWAL), destinationPort, change(SET_DELETE, OPEN_LONG))));
         for (byte[] reply : replies(server, virtualIps)) {
             byte[] hasData = join(hasTcpFlag(TCP_PSH, true), sourcePort);
-            for (String open : List.of(OPEN_LONG, OPEN_SHORT)) {
+            for (String open : timeouts.strict() ? List.<String>of() : List.of(OPEN_LONG, OPEN_SHORT)) {
                 rules.add(join(reply, hasData, isIn(open, true), change(SET_UPDATE, open)));
             }
             byte[] closed = join(reply, isIn(OPEN_LONG, false), isIn(OPEN_SHORT, false));
@@ -272,7 +275,9 @@ public final class ReplyGate implements Closeable {
     }
 
     private static byte[] port(InetSocketAddress server) {
-        return ByteBuffer.allocate(Short.BYTES).putShort((short) server.getPort()).array();
+        return ByteBuffer.allocate(Short.BYTES)
+                .putShort((short) server.getPort())
+                .array();
     }
 
     /** A set of ports, which never expire if the timeout is 0. */
@@ -304,7 +309,9 @@ public final class ReplyGate implements Closeable {
 
     private static byte[] isLoopback(boolean loopback) {
         ByteBuffer type = ByteBuffer.allocate(Short.BYTES).order(ByteOrder.nativeOrder());
-        return join(meta(META_OUTPUT_TYPE), compare(loopback, type.putShort(LOOPBACK).array()));
+        return join(
+                meta(META_OUTPUT_TYPE),
+                compare(loopback, type.putShort(LOOPBACK).array()));
     }
 
     private static byte[] load(int header, int offset, int length) {
@@ -390,6 +397,10 @@ public final class ReplyGate implements Closeable {
 
     public InetSocketAddress server() {
         return server;
+    }
+
+    public Timeouts timeouts() {
+        return timeouts;
     }
 
     /** Opens the gate, and selects its long or its short timeout. Does not block. */

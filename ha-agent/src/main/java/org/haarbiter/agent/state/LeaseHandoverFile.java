@@ -1,6 +1,5 @@
 package org.haarbiter.agent.state;
 
-import org.haarbiter.common.model.Leases;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.nio.ByteBuffer;
@@ -10,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.model.Leases;
 
 /**
  * Hands over the lease from a gracefully stopping agent to the next one. It is counted from the system uptime, a

@@ -96,9 +96,9 @@ public final class DaemonStateSamples {
                 new StateSample(
                         "lease-handover",
                         Growth.NONE,
-                        directory -> new LeaseHandoverFile(directory, () -> 60 * SECOND).write(3 * SECOND, 2 * SECOND, 7),
-                        directory -> assertThat(
-                                        new LeaseHandoverFile(directory, () -> 61 * SECOND).consume(10_000))
+                        directory ->
+                                new LeaseHandoverFile(directory, () -> 60 * SECOND).write(3 * SECOND, 2 * SECOND, 7),
+                        directory -> assertThat(new LeaseHandoverFile(directory, () -> 61 * SECOND).consume(10_000))
                                 .isEqualTo(new LeaseHandoverFile.Handover(1_990_000_000, 2 * SECOND, 7))),
                 new StateSample(
                         "last-write",

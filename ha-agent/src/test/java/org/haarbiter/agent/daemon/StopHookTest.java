@@ -49,7 +49,14 @@ class StopHookTest {
 
     private boolean runHook(MemoryEngine engine) {
         return StopHook.fence(
-                engine, MarkerFile.replication(stateDirectory), TIMEOUT, TIMEOUT, TIMEOUT, null, () -> false, () -> false);
+                engine,
+                MarkerFile.replication(stateDirectory),
+                TIMEOUT,
+                TIMEOUT,
+                TIMEOUT,
+                null,
+                () -> false,
+                () -> false);
     }
 
     /** The next agent would otherwise take the seal for an operator's stop. */
@@ -111,7 +118,15 @@ class StopHookTest {
                             ? Observation.ofState(ServerState.HUNG, "the login has timed out", "1")
                             : method.invoke(target, arguments);
                 });
-        StopHook.fence(engine, MarkerFile.replication(stateDirectory), TIMEOUT, TIMEOUT, TIMEOUT, lease, () -> false, () -> false);
+        StopHook.fence(
+                engine,
+                MarkerFile.replication(stateDirectory),
+                TIMEOUT,
+                TIMEOUT,
+                TIMEOUT,
+                lease,
+                () -> false,
+                () -> false);
         return calls;
     }
 
@@ -137,7 +152,14 @@ class StopHookTest {
             AtomicInteger attempts = new AtomicInteger();
 
             boolean safe = StopHook.fence(
-                    engine, MarkerFile.replication(stateDirectory), probeTimeout, TIMEOUT, TIMEOUT, null, () -> false, () -> {
+                    engine,
+                    MarkerFile.replication(stateDirectory),
+                    probeTimeout,
+                    TIMEOUT,
+                    TIMEOUT,
+                    null,
+                    () -> false,
+                    () -> {
                         attempts.incrementAndGet();
                         return false;
                     });

@@ -94,25 +94,25 @@ class WatchdogReporterTest {
         WatchdogReporter reporter = new WatchdogReporter(unit, null, this, NORMAL, status -> {});
         long nanos = 0;
 
-        reporter.selectTimeout(false, false, false, nanos);
+        reporter.selectTimeout(false, false, false, false, nanos);
         assertThat(reporter.minTimeoutMillis()).as("a replica without a goal").isEqualTo(30_000);
-        reporter.selectTimeout(false, false, true, nanos);
+        reporter.selectTimeout(false, false, true, false, nanos);
         assertThat(reporter.minTimeoutMillis()).as("a replica with a goal").isEqualTo(6_000);
-        reporter.selectTimeout(true, false, true, nanos);
+        reporter.selectTimeout(true, false, true, false, nanos);
         assertThat(reporter.minTimeoutMillis()).as("a primary without acks").isZero();
         for (int second = 0; second < 60; second++) {
             nanos += 1_000_000_000;
-            reporter.selectTimeout(true, true, true, nanos);
+            reporter.selectTimeout(true, true, true, false, nanos);
         }
         assertThat(reporter.minTimeoutMillis())
                 .as("a starved primary with acks")
                 .isEqualTo(3_000);
         for (int beat = 0; beat < 20; beat++) {
             nanos += 250_000_000;
-            reporter.selectTimeout(true, true, true, nanos);
+            reporter.selectTimeout(true, true, true, false, nanos);
         }
         assertThat(reporter.minTimeoutMillis()).as("a started primary").isZero();
-        reporter.selectTimeout(false, false, true, nanos);
+        reporter.selectTimeout(false, false, true, false, nanos);
         assertThat(reporter.minTimeoutMillis()).as("a started replica").isEqualTo(6_000);
     }
 }

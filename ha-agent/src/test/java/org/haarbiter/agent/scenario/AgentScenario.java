@@ -278,9 +278,10 @@ final class AgentScenario {
                             line.yesOrNo(parts[1], parts[0]) ? ReplicationProtocol.STREAM : ReplicationProtocol.MARIADB;
                 case "history-survives" -> survivesRestart = line.yesOrNo(parts[1], parts[0]);
                 default ->
-                    throw line.error("unknown setting '" + parts[0]
-                            + "' (known: session, known-epoch, slack, retry, confirm-timeout, eviction,"
-                            + " inherited-lease, inherited-grace, restart-id, complete-instance, history-survives, shard, stream)");
+                    throw line.error(
+                            "unknown setting '" + parts[0]
+                                    + "' (known: session, known-epoch, slack, retry, confirm-timeout, eviction,"
+                                    + " inherited-lease, inherited-grace, restart-id, complete-instance, history-survives, shard, stream)");
             }
         }
         AgentCore started = start(

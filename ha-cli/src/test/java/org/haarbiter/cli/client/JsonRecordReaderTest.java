@@ -53,7 +53,8 @@ class JsonRecordReaderTest {
         assertThat(reader.read(new ObjectMapper().writeValueAsString(log), AuditLogView.class))
                 .isEqualTo(log);
         TreeMap<String, Long> priorities = new TreeMap<>(Map.of("db-2", 10L));
-        PolicyPatch policy = new PolicyPatch("bounded", 100L, null, null, 3L, null, null, null, priorities, null, null);
+        PolicyPatch policy =
+                new PolicyPatch("bounded", 100L, null, null, 3L, null, null, null, priorities, null, null, null);
         GroupSettings settings = new GroupSettings(policy, List.of());
         assertThat(reader.read(new ObjectMapper().writeValueAsString(settings), GroupSettings.class))
                 .isEqualTo(settings);

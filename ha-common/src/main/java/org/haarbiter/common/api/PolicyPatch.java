@@ -23,6 +23,8 @@ import org.jspecify.annotations.Nullable;
  *     {@code automatic}
  * @param survive what the group must survive: {@code host}, {@code site}, or {@code auto} for {@code site} if its
  *     members are in several sites
+ * @param maxPauseMillis unless {@code lossless}: the longest pause of the primary that causes no failover, in ms, at
+ *     most 60000; 0 for the lease
  */
 public record PolicyPatch(
         @Nullable String durability,
@@ -35,7 +37,8 @@ public record PolicyPatch(
         @Nullable Long catchUpTimeoutMillis,
         @Nullable SortedMap<String, Long> promotionPriorities,
         @Nullable String rebuild,
-        @Nullable String survive) {
+        @Nullable String survive,
+        @Nullable Long maxPauseMillis) {
 
     /** The promotion priority of a member that has none configured; the same as Redis's default replica-priority. */
     public static final long DEFAULT_PROMOTION_PRIORITY = 100;
@@ -46,7 +49,10 @@ public record PolicyPatch(
     /** The highest value of {@link #catchUpTimeoutMillis}. */
     public static final long MAX_CATCH_UP_TIMEOUT_MILLIS = 600_000;
 
+    /** The highest value of {@link #maxPauseMillis}. */
+    public static final long MAX_PAUSE_MILLIS = 60_000;
+
     /** Changes nothing. */
     public static final PolicyPatch NONE =
-            new PolicyPatch(null, null, null, null, null, null, null, null, null, null, null);
+            new PolicyPatch(null, null, null, null, null, null, null, null, null, null, null, null);
 }

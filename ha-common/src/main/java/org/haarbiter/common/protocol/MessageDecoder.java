@@ -468,7 +468,7 @@ public final class MessageDecoder {
                 switchoverRequest(message),
                 message.hasMetrics() ? hostPort("report.agent_status.metrics", true, message.getMetrics()) : null,
                 nonNegative("report.agent_status.writable_until_millis", message.getWritableUntilMillis()),
- message.getRestartId());
+                message.getRestartId());
     }
 
     private static List<ServerKill> kills(List<ServerKillMessage> messages) throws WireException {
@@ -668,7 +668,7 @@ public final class MessageDecoder {
                 goalPosition("primary.replicated", message.getReplicated()),
                 writerId(message.getWriterId()),
                 message.getSwitchoverStarted(),
- message.getRestartId());
+                message.getRestartId());
     }
 
     /** The agent puts it into a statement. */

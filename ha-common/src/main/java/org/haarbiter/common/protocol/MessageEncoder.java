@@ -197,7 +197,7 @@ public final class MessageEncoder {
                 .addAllKills(status.kills().stream().map(MessageEncoder::encode).toList())
                 .setSwitchoverRequest(encode(status.switchoverRequest()))
                 .setWritableUntilMillis(status.writableUntilMillis())
-.setRestartId(status.restartId())
+                .setRestartId(status.restartId())
                 .setCommandFailure(TextSanitizer.truncate(status.commandFailure(), WireLimits.MAX_PROBLEM_TEXT))
                 .build();
     }
@@ -540,7 +540,7 @@ public final class MessageEncoder {
                 .setRequiredAcks(primary.requiredAcks())
                 .setDriftPending(primary.driftPending())
                 .setSwitchoverStarted(primary.switchoverStarted())
-.setRestartId(primary.restartId())
+                .setRestartId(primary.restartId())
                 .setReplicated(primary.replicated())
                 .setWriterId(primary.writerId())
                 .setPeers(encode(primary.peers()));

@@ -12,7 +12,7 @@ package org.haarbiter.common.settings;
  * @param replicaWaitMillis once enough replicas are sealed, the leader waits this long for the remaining reachable ones
  * @param probeTimeoutMillis a server that has not responded for this long is considered hung
  * @param electionTimeoutMillis the masters start an election after this long without a leader
- * @param minLeaseMillis the lease of a primary that a failover must wait for, unless its agent needs the full lease
+ * @param minLeaseMillis the shortest lease that an agent requests, unless the kernel enforces it
  * @param suspicionTimeoutMillis a primary is suspected after this long if its host responds to nothing; 0 leaves that
  *     to the heartbeat timeout
  */
@@ -76,6 +76,11 @@ public record Timing(
                 section.intAt("suspicion-timeout-millis", base.suspicionTimeoutMillis, 0, 600_000));
         timing.check(section);
         return timing;
+    }
+
+    /** The shortest lease that the heartbeat interval and the fence budget allow, in ms. */
+    public int shortestLeaseMillis() {
+        return Math.min(minLeaseMillis, shortestLeaseMillis(heartbeatIntervalMillis, fenceBudgetMillis));
     }
 
     /** The shortest lease that meets the constraints of {@link #check}. */

@@ -265,7 +265,8 @@ final class GroupViewBuilder {
                 policy.promotion().catchUpTimeoutMillis(),
                 policy.promotion().priorities(),
                 Views.label(policy.rebuild()),
-                Views.label(policy.survive()));
+                Views.label(policy.survive()),
+                policy.maxPauseMillis());
     }
 
     WhyView explain() {

@@ -81,6 +81,7 @@ class ChangeHistoryTest extends TenGroupFixture {
                         null,
                         new TreeMap<>(priorities),
                         null,
+                        null,
                         null),
                 WHO,
                 WHY);

@@ -261,6 +261,7 @@ final class MasterScenario {
                                         null,
                                         null,
                                         line.argument(0, "rebuild policy"),
+                                        null,
                                         null),
                                 "ann",
                                 "unattended repair"));
@@ -278,6 +279,7 @@ final class MasterScenario {
                                         null,
                                         null,
                                         drills.name().toLowerCase(Locale.ROOT),
+                                        null,
                                         null,
                                         null,
                                         null,
@@ -787,6 +789,7 @@ final class MasterScenario {
                                 null,
                                 null,
                                 null,
+                                null,
                                 null),
                         "ann",
                         reason);
@@ -819,17 +822,19 @@ final class MasterScenario {
         String sitePolicy = null;
         String survive = null;
         Long timeout = null;
+        Long maxPause = null;
         for (String token : line.arguments()) {
             String[] pair = line.pair(token);
             switch (pair[0]) {
                 case "site" -> sitePolicy = pair[1];
                 case "survive" -> survive = pair[1];
+                case "max-pause" -> maxPause = (long) line.millis(pair[1], "a pause");
                 case "timeout" -> timeout = (long) line.millis(pair[1], "timeout");
                 default -> priorities.put(pair[0], (long) line.number(pair[1], "priority"));
             }
         }
-        PolicyPatch patch =
-                new PolicyPatch(null, null, null, null, null, null, sitePolicy, timeout, priorities, null, survive);
+        PolicyPatch patch = new PolicyPatch(
+                null, null, null, null, null, null, sitePolicy, timeout, priorities, null, survive, maxPause);
         return new AdminCommand.SetPolicy(GROUP, patch, "ann", "latency");
     }
 

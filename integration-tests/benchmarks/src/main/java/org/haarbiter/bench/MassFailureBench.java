@@ -156,7 +156,7 @@ public final class MassFailureBench implements Callable<Integer> {
         for (int group : important) {
             fleet.command(new AdminCommand.SetPolicy(
                     FakeAgent.name(group),
-                    new PolicyPatch(null, null, null, null, 1L, null, null, null, null, null, null),
+                    new PolicyPatch(null, null, null, null, 1L, null, null, null, null, null, null, null),
                     "bench",
                     "most important group"));
         }

@@ -183,7 +183,8 @@ public final class SurviveBench implements Callable<Integer> {
                                     null,
                                     null,
                                     null,
-                                    policy.survive),
+                                    policy.survive,
+                                    null),
                             "bench",
                             "measure this policy"));
             cluster.api().await(TestCluster.GROUP, "has the policy " + policy, TIMEOUT, policy::isInEffect);

@@ -77,6 +77,7 @@ final class CatchUpFaults {
                 20L + random.nextInt(1_500),
                 priorities,
                 null,
+                null,
                 null);
         world.command(new AdminCommand.SetPolicy(group.name, patch, "operator", "latency"));
         cut(primary.name, preferred);

@@ -969,6 +969,7 @@ final class FaultInjector {
                         null,
                         null,
                         null,
+                        null,
                         null),
                 "operator",
                 "test"));

@@ -36,7 +36,8 @@ final class ScriptedFaults {
             DrillPolicy.KILL,
             PromotionPolicy.DEFAULT,
             RebuildPolicy.MANUAL,
-            Survival.AUTO);
+            Survival.AUTO,
+            0);
 
     /** The order determines the seeds, so add a new script at the end. */
     @SuppressWarnings("EnumOrdinal") // The order assigns the seeds.

@@ -251,7 +251,8 @@ public final class Simulation {
                     DrillPolicy.KILL,
                     PromotionPolicy.DEFAULT,
                     RebuildPolicy.MANUAL,
-                    Survival.AUTO);
+                    Survival.AUTO,
+                    0);
         }
         return random.percent(50)
                 ? Policy.AVAILABLE
@@ -264,7 +265,8 @@ public final class Simulation {
                         DrillPolicy.KILL,
                         PromotionPolicy.DEFAULT,
                         RebuildPolicy.MANUAL,
-                        Survival.AUTO);
+                        Survival.AUTO,
+                        0);
     }
 
     private static Policy randomAsyncPolicy(SeededRandom random) {
@@ -279,7 +281,8 @@ public final class Simulation {
                         DrillPolicy.KILL,
                         PromotionPolicy.DEFAULT,
                         RebuildPolicy.MANUAL,
-                        Survival.AUTO);
+                        Survival.AUTO,
+                        0);
     }
 
     private static void runPhases(

@@ -1,6 +1,5 @@
 package org.haarbiter.agent.engine.redis;
 
-import org.haarbiter.agent.process.ConnectionReset;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
@@ -9,6 +8,7 @@ import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.probe.ServerMonitor;
 import org.haarbiter.agent.engine.probe.WritabilityTracker;
+import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.ExitHandler;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

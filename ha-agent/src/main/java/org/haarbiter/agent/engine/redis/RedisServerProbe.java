@@ -283,7 +283,8 @@ abstract class RedisServerProbe implements ServerProbe<RedisProcess> {
                 }
                 yield ProbeException.rejected(
                         ServerState.UNKNOWN,
-                        AclRequirements.rejectionProblem("INFO", "", message, settings.agent().user())
+                        AclRequirements.rejectionProblem(
+                                        "INFO", "", message, settings.agent().user())
                                 .toString());
             }
         };

@@ -110,7 +110,7 @@ public final class GroupCommand extends ParentCommand {
                 throw new CliException(
                         ExitCode.USAGE,
                         "nothing to change: give --durability, --max-lag-millis, --max-lag-transactions,"
-                                + " --on-no-sync-replica, --priority, --drills, --rebuild, --survive, --site-policy, --promotion-priority"
+                                + " --max-pause-millis, --on-no-sync-replica, --priority, --drills, --rebuild, --survive, --site-policy, --promotion-priority"
                                 + " or --catch-up-timeout-millis");
             }
             send(client, new AdminCommand.SetPolicy(group, patch, user(), reason()));

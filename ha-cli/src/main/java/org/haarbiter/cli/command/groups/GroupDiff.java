@@ -62,7 +62,8 @@ record GroupDiff(PolicyPatch policy, List<TrafficClassSpec> upserted, List<Strin
                         current.policy().promotionPriorities(),
                         desired.policy().promotionPriorities()),
                 policies.diff("rebuild", PolicyPatch::rebuild),
-                policies.diff("survive", PolicyPatch::survive));
+                policies.diff("survive", PolicyPatch::survive),
+                policies.diff("max-pause-millis", PolicyPatch::maxPauseMillis));
         List<TrafficClassSpec> upserted = new ArrayList<>();
         List<String> removed = new ArrayList<>();
         Map<String, TrafficClassSpec> before = byName(current.trafficClasses());

@@ -35,6 +35,7 @@ public final class GroupFile {
             "durability",
             "max-lag-millis",
             "max-lag-transactions",
+            "max-pause-millis",
             "members",
             "on-no-sync-replica",
             "priority",
@@ -217,7 +218,10 @@ public final class GroupFile {
                         : defaults.catchUpTimeoutMillis(),
                 priorities,
                 section.has("rebuild") ? kebab(section.oneOf("rebuild", Rebuild.class)) : defaults.rebuild(),
-                section.has("survive") ? kebab(section.oneOf("survive", Survive.class)) : defaults.survive());
+                section.has("survive") ? kebab(section.oneOf("survive", Survive.class)) : defaults.survive(),
+                section.has("max-pause-millis")
+                        ? Long.valueOf(section.longAt("max-pause-millis", 0, PolicyPatch.MAX_PAUSE_MILLIS))
+                        : defaults.maxPauseMillis());
     }
 
     private static SortedMap<String, Long> priorities(SettingsSection group) {

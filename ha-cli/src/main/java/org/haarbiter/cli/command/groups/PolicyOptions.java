@@ -32,6 +32,14 @@ final class PolicyOptions {
     private @Nullable Long maxLagTransactions;
 
     @Option(
+            names = "--max-pause-millis",
+            paramLabel = "MILLIS",
+            description =
+                    "Unless the group is lossless, the longest pause of the primary that causes no failover, in milliseconds;"
+                            + " 0 for the lease. A lower value replaces a lost host sooner.")
+    private @Nullable Long maxPauseMillis;
+
+    @Option(
             names = "--on-no-sync-replica",
             paramLabel = "POLICY",
             description = {
@@ -106,6 +114,7 @@ final class PolicyOptions {
                 catchUpTimeoutMillis,
                 promotionPriorities == null ? null : new TreeMap<>(promotionPriorities),
                 rebuild,
-                survive);
+                survive,
+                maxPauseMillis);
     }
 }

@@ -1,6 +1,7 @@
 package org.haarbiter.common.model.report;
 
 import org.haarbiter.common.model.position.ReplicationProtocol;
+
 /**
  * The acks that a server's commits wait for.
  *

@@ -120,7 +120,8 @@ public final class ChangeCommands {
                 to.promotion().catchUpTimeoutMillis(),
                 priorities,
                 CommandArguments.label(to.rebuild()),
-                CommandArguments.label(to.survive()));
+                CommandArguments.label(to.survive()),
+                to.maxPauseMillis());
     }
 
     /** Rejects an undo for which {@link #resolve} has no command. */

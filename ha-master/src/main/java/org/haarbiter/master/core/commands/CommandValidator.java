@@ -210,6 +210,10 @@ public final class CommandValidator {
         if (problem == null) {
             problem = rebuild.problem(kind);
         }
+        long maxPauseMillis = patch.maxPauseMillis() == null ? before.maxPauseMillis() : patch.maxPauseMillis();
+        if (problem == null) {
+            problem = pauseProblem(maxPauseMillis, durability, kind);
+        }
         if (problem == null && drills == DrillPolicy.KILL && kind.streamed()) {
             problem =
                     "drills: kill is not supported for clustered members, which survive the loss of a node (must be none or switchover)";
@@ -232,8 +236,19 @@ public final class CommandValidator {
                         drills,
                         applyPromotionChange(before.promotion(), patch, modes.sitePolicy()),
                         rebuild,
-                        modes.survive() == null ? before.survive() : modes.survive()),
+                        modes.survive() == null ? before.survive() : modes.survive(),
+                        maxPauseMillis),
                 "");
+    }
+
+    private static @Nullable String pauseProblem(long maxPauseMillis, Durability durability, ReplicationProtocol kind) {
+        String value = "max-pause-millis is " + maxPauseMillis;
+        if (maxPauseMillis < 0 || maxPauseMillis > PolicyPatch.MAX_PAUSE_MILLIS) {
+            return value + " (must be 0 to " + PolicyPatch.MAX_PAUSE_MILLIS + ")";
+        }
+        return maxPauseMillis > 0 && (durability == Durability.LOSSLESS || kind.electsPrimary())
+                ? value + " (must be 0): a lossless group or a Redis Cluster shard does not wait for a paused primary"
+                : null;
     }
 
     private static PromotionPolicy applyPromotionChange(

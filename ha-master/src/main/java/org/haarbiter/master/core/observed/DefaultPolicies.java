@@ -67,7 +67,8 @@ public record DefaultPolicies(
                     asynchronous.drills(),
                     asynchronous.promotion(),
                     RebuildPolicy.defaultFor(kind),
-                    asynchronous.survive());
+                    asynchronous.survive(),
+                    0);
         }
         if (kind.streamed()) {
             return streamed.withRebuild(RebuildPolicy.defaultFor(kind));

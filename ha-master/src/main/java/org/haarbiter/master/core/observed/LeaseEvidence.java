@@ -42,7 +42,9 @@ public final class LeaseEvidence {
     /** How much longer than an ordinary lease the member's may be. */
     private long restartNanos(String member) {
         Group group = snapshot.group();
-        return group != null && member.equals(group.primary()) && group.primaryTerm().restartId() != 0
+        return group != null
+                        && member.equals(group.primary())
+                        && group.primaryTerm().restartId() != 0
                 ? snapshot.settings().restartWaitNanos() - snapshot.settings().leaseWaitNanos()
                 : 0;
     }

@@ -94,7 +94,8 @@ public final class LeaseLedger {
         if (previous != null && group.requiredAcks() < previous.requiredAcks()) {
             acksLoweredNanos = Math.max(acksLoweredNanos, nowNanos);
         }
-        if (previous != null && group.primaryTerm().restartId() != previous.primaryTerm().restartId()) {
+        if (previous != null
+                && group.primaryTerm().restartId() != previous.primaryTerm().restartId()) {
             restartLoggedNanos = nowNanos;
         }
         commitsWait = group.commitsWait();

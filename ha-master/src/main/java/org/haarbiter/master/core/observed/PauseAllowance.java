@@ -25,7 +25,8 @@ public final class PauseAllowance {
     public static long failoverNanos(GroupSnapshot snapshot, ReceivedReport primary) {
         long nanos = primary.arrivedNanos() + heartbeatNanos(snapshot);
         if (snapshot.leases().isAgentRestarting()) {
-            nanos = Math.max(nanos, snapshot.leases().leaseEndNanos(snapshot.adopted().primary()));
+            nanos = Math.max(
+                    nanos, snapshot.leases().leaseEndNanos(snapshot.adopted().primary()));
         }
         return Math.min(nanos, silentHostNanos(snapshot, primary));
     }

@@ -1,8 +1,8 @@
 package org.haarbiter.master.core.observed;
 
-import org.haarbiter.master.core.state.Group;
 import org.haarbiter.common.model.Leases;
 import org.haarbiter.common.model.goal.StampAuthenticator;
+import org.haarbiter.master.core.state.Group;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -147,6 +147,8 @@ public record RuleSettings(
 
     /** The longest pause of its primary that a group which can lose writes waits for, in ms. */
     public long maxPauseMillis(Group group) {
-        return leaseMillis;
+        return group.policy().maxPauseMillis() == 0
+                ? leaseMillis
+                : group.policy().maxPauseMillis();
     }
 }

@@ -96,7 +96,6 @@ final class PrimaryFailureRules {
         if (primary == null || !snapshot.isInState(ServerState.HUNG, group.primary())) {
             return new Skip(group.primary() + " is not hung");
         }
-        long leaseNanos = Nanos.ofMillis(snapshot.settings().leaseMillis());
         long pausedSinceNanos = Math.min(
                 primary.sinceNanos(MemberClock.STATE),
                 primary.arrivedNanos() - snapshot.positions().pausedNanos());
@@ -105,7 +104,7 @@ final class PrimaryFailureRules {
                 snapshot,
                 Trigger.PRIMARY_HUNG,
                 group.primary() + " is hung: " + primary.report().detail(),
-                pausedSinceNanos + leaseNanos,
-                leaseNanos);
+                pausedSinceNanos + Nanos.ofMillis(snapshot.settings().maxPauseMillis(group)),
+                Nanos.ofMillis(snapshot.settings().leaseMillis()));
     }
 }

@@ -23,7 +23,8 @@ final class RestartLeaseRule {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
         long loggedId = group.primaryTerm().restartId();
-        long reportedId = primary == null ? loggedId : primary.report().agentStatus().restartId();
+        long reportedId =
+                primary == null ? loggedId : primary.report().agentStatus().restartId();
         if (primary == null || reportedId == loggedId) {
             return new Skip(
                     "the agent of " + group.primary() + (loggedId == 0 ? " is not restarting" : " is restarting"));

@@ -150,7 +150,7 @@ public enum Rule {
             Scope.NOT_SHARDS,
             PrimaryFailureRules::checkRestarted),
     PRIMARY_HUNG(
-            "When the primary's process is alive but does not respond, a replica is promoted. A group that can lose writes first waits until the pause has lasted a lease.",
+            "When the primary's process is alive but does not respond, a replica is promoted. A group that can lose writes first waits until the pause has lasted its max-pause-millis.",
             Scope.NOT_SHARDS,
             PrimaryFailureRules::checkHung),
     PRIMARY_RESET(

@@ -96,7 +96,7 @@ final class GroupBuilder {
                         peers,
                         unmanagedAcks,
                         configEpoch,
-restartId),
+                        restartId),
                 phase,
                 members,
                 new Group.Maintenance(pause, downtimes, overrides),

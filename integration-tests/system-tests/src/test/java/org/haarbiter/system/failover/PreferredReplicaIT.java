@@ -54,6 +54,7 @@ class PreferredReplicaIT {
                     60_000L,
                     new TreeMap<>(Map.of(preferred.name(), 10L)),
                     null,
+                    null,
                     null);
             cluster.api().command(new AdminCommand.SetPolicy(GROUP, patch, "test", "it is the larger host"));
             write(client, primary, 1, 10);

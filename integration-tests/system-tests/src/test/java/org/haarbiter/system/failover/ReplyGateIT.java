@@ -32,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("pauses")
 class ReplyGateIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
-    private static final ReplyGate.Timeouts TIMEOUTS = new ReplyGate.Timeouts(TIMEOUT.toMillis(), 200);
+    private static final ReplyGate.Timeouts TIMEOUTS = new ReplyGate.Timeouts(TIMEOUT.toMillis(), 200, false);
 
     private final Deque<AutoCloseable> resources = new ArrayDeque<>();
     private VirtualNetwork.Node serverHost;
@@ -128,6 +128,41 @@ class ReplyGateIT {
         connection.assertReplyIsWithheld();
     }
 
+    @Test
+    void strictGateClosesAlthoughTheServerKeepsSending() throws Exception {
+        Connection connection = connect();
+        ReplyGate.Timeouts strict = new ReplyGate.Timeouts(1_000, 200, true);
+        ReplyGate installed = closedLater(serverHost.call(() -> new ReplyGate(address, List.of(), strict)));
+        installed.renew(true);
+        Connection busy = connect();
+        Polling.await("the long timeout", TIMEOUT).until(() -> {
+            busy.reply();
+            return !holdsPort("open_long");
+        });
+        connection.reply();
+        connection.assertReplyIsWithheld();
+        installed.renew(true);
+        connection.assertReplyArrives();
+    }
+
+    @Test
+    void shutGateIgnoresRenewalsAndSparesLocalConnections() throws Exception {
+        Connection remote = connect();
+        Connection local = connectFrom(serverHost);
+        serverHost.call(() -> {
+            ReplyGate.shut(address, List.of());
+            return true;
+        });
+        gate.renew(true);
+        remote.reply();
+        local.reply();
+        local.assertReplyArrives();
+        remote.assertReplyIsWithheld();
+
+        closedLater(serverHost.call(() -> new ReplyGate(address, List.of(), TIMEOUTS)));
+        remote.assertReplyArrives();
+    }
+
     private void awaitShortTimeout() {
         Polling.await("the short timeout", TIMEOUT).until(() -> !holdsPort("open_short"));
     }
@@ -142,7 +177,11 @@ class ReplyGateIT {
     }
 
     private Connection connect() throws Exception {
-        Socket client = closedLater(clientHost.call(() -> new Socket(address.getAddress(), address.getPort())));
+        return connectFrom(clientHost);
+    }
+
+    private Connection connectFrom(VirtualNetwork.Node host) throws Exception {
+        Socket client = closedLater(host.call(() -> new Socket(address.getAddress(), address.getPort())));
         return new Connection(client, closedLater(listener.accept()));
     }
 

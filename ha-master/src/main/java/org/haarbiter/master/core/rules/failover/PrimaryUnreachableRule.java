@@ -1,6 +1,5 @@
 package org.haarbiter.master.core.rules.failover;
 
-import org.haarbiter.master.core.observed.PauseAllowance;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.DurationFormat;
@@ -8,6 +7,7 @@ import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
+import org.haarbiter.master.core.observed.PauseAllowance;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.acks.SyncSetPlanner;
 import org.haarbiter.master.core.rules.verdict.Verdict;
@@ -52,7 +52,9 @@ public final class PrimaryUnreachableRule {
                 && group.durability() == Durability.LOSSLESS) {
             // No replica could show that the cluster is serving, and the selection would wait for the lease anyway.
             return new Block(
-                    cause + "; but its agent is restarting", false, snapshot.leases().leaseEndNanos(primary));
+                    cause + "; but its agent is restarting",
+                    false,
+                    snapshot.leases().leaseEndNanos(primary));
         }
         if (snapshot.suspectedPartition() != null) {
             return new Block(cause + "; but " + snapshot.suspectedPartition());

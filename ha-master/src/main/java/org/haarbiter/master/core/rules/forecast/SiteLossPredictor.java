@@ -1,7 +1,5 @@
 package org.haarbiter.master.core.rules.forecast;
 
-import org.haarbiter.master.core.rules.failover.PrimaryUnreachableRule;
-import org.haarbiter.master.core.observed.PauseAllowance;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -13,6 +11,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.PauseAllowance;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.acks.SemiSyncRules;
@@ -20,6 +19,7 @@ import org.haarbiter.master.core.rules.acks.SyncSetPlanner;
 import org.haarbiter.master.core.rules.adoption.AdoptionCheck;
 import org.haarbiter.master.core.rules.adoption.LogRecovery;
 import org.haarbiter.master.core.rules.adoption.ObservationRule;
+import org.haarbiter.master.core.rules.failover.PrimaryUnreachableRule;
 import org.haarbiter.master.core.rules.failover.Readiness;
 import org.haarbiter.master.core.rules.forecast.SiteLossForecast.Acks;
 import org.haarbiter.master.core.rules.forecast.SiteLossForecast.Outcome;
@@ -275,8 +275,7 @@ public final class SiteLossPredictor {
 
     /** How long a group that can lose writes waits for a lost primary. */
     private long unreachableMillis() {
-        if (!PrimaryUnreachableRule.usesHostProbes(group)
-                || !now.leases().acceptsPeerRequests(group.primary())) {
+        if (!PrimaryUnreachableRule.usesHostProbes(group) || !now.leases().acceptsPeerRequests(group.primary())) {
             return PauseAllowance.agentNanos(now, primary) / 1_000_000;
         }
         // The replicas' suspicion timeout is about one heartbeat interval in every profile.

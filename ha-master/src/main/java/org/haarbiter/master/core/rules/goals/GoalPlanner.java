@@ -492,14 +492,20 @@ public final class GoalPlanner {
     }
 
     /**
-     * A failover of a group that is not lossless waits for the lease, so its primary gets the shortest that its agent
-     * accepts. It needs the full one to outlast a leader election without peer leases.
+     * A failover of a group that is not lossless waits for the lease, so its primary gets a shorter one if its agent
+     * accepts that. The lease should still outlast the pause that the group waits for, or that pause causes a fence. It
+     * must be the full one to outlast a leader election without peer leases.
      */
     public static long steadyLeaseMillis(Group group, MemberReport primary, RuleSettings settings) {
         long requested = primary.agentStatus().requestedLeaseMillis();
         boolean shortened =
                 requested > 0 && !group.isLosslessByAcks() && settings.onQuorumLoss() == QuorumLossPolicy.PEER_LEASE;
-        return shortened ? Math.min(requested, settings.leaseMillis()) : settings.leaseMillis();
+        // One interval passes before the pause, and the fence begins up to two before the lease ends.
+        long desired = settings.maxPauseMillis(group) + 3L * settings.waits().heartbeatIntervalMillis();
+        if (primary.state() == ServerState.HUNG) {
+            desired = Math.min(desired, settings.leaseMillis() * 3L / 4);
+        }
+        return shortened ? Math.min(Math.max(requested, desired), settings.leaseMillis()) : settings.leaseMillis();
     }
 
     /** The primary's agent, if the replicas' probes of its host can shorten a failover. */

@@ -1,10 +1,8 @@
 package org.haarbiter.master.core.rules.selection;
 
-import org.haarbiter.master.core.observed.PauseAllowance;
 import org.haarbiter.common.model.report.StateCause;
-import org.haarbiter.common.model.report.WatchdogStatus;
 import org.haarbiter.master.core.observed.GroupSnapshot;
-import org.haarbiter.master.core.observed.Nanos;
+import org.haarbiter.master.core.observed.PauseAllowance;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.verdict.Verdict;
 import org.haarbiter.master.core.rules.verdict.Verdict.Block;

@@ -1,6 +1,5 @@
 package org.haarbiter.master.core.rules.selection;
 
-import org.haarbiter.master.core.observed.PauseAllowance;
 import java.util.List;
 import java.util.function.BiPredicate;
 import java.util.stream.Collectors;
@@ -8,7 +7,7 @@ import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.Proof.Basis;
 import org.haarbiter.common.model.report.SwitchoverRequest;
 import org.haarbiter.master.core.observed.GroupSnapshot;
-import org.haarbiter.master.core.observed.Nanos;
+import org.haarbiter.master.core.observed.PauseAllowance;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.verdict.Verdict;
 import org.haarbiter.master.core.rules.verdict.Verdict.Block;

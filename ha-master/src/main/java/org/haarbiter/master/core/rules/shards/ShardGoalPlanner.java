@@ -45,7 +45,7 @@ public final class ShardGoalPlanner {
                                             || group.phase() instanceof Phase.Draining
                                             || (group.phase() instanceof Phase.Electing election
                                                     && election.role() == TargetRole.ELECT),
-0),
+                                    0),
                             "primary of epoch " + group.epoch());
         }
 

@@ -19,6 +19,8 @@ import org.jspecify.annotations.Nullable;
  * @param promotion which member should take over
  * @param rebuild who rebuilds a member that has diverged or is missing purged transactions
  * @param survive the largest failure that the group must survive
+ * @param maxPauseMillis unless {@link Durability#LOSSLESS}: the longest pause of the primary that causes no failover; 0
+ *     for the lease
  */
 public record Policy(
         Durability durability,
@@ -29,7 +31,8 @@ public record Policy(
         DrillPolicy drills,
         PromotionPolicy promotion,
         RebuildPolicy rebuild,
-        Survival survive) {
+        Survival survive,
+        long maxPauseMillis) {
     /** The priority of a group that has none configured. */
     public static final int DEFAULT_PRIORITY = 5;
 
@@ -59,7 +62,8 @@ public record Policy(
                 DrillPolicy.NONE,
                 PromotionPolicy.DEFAULT,
                 RebuildPolicy.MANUAL,
-                Survival.AUTO);
+                Survival.AUTO,
+                0);
     }
 
     /** The reason why these values are not a valid policy; null if they are valid. */
@@ -95,7 +99,16 @@ public record Policy(
     /** A copy of this policy with another time limit for a candidate's lag. */
     public Policy withMaxLagMillis(long millis) {
         return new Policy(
-                durability, millis, maxLagTransactions, onNoSyncReplica, priority, drills, promotion, rebuild, survive);
+                durability,
+                millis,
+                maxLagTransactions,
+                onNoSyncReplica,
+                priority,
+                drills,
+                promotion,
+                rebuild,
+                survive,
+                maxPauseMillis);
     }
 
     /** A copy of this policy with another promotion policy. */
@@ -109,7 +122,8 @@ public record Policy(
                 drills,
                 newPromotion,
                 rebuild,
-                survive);
+                survive,
+                maxPauseMillis);
     }
 
     /** A copy of this policy with another rebuild policy. */
@@ -123,7 +137,8 @@ public record Policy(
                 drills,
                 promotion,
                 newRebuild,
-                survive);
+                survive,
+                maxPauseMillis);
     }
 
     /** A copy of this policy that must survive another failure. */
@@ -137,7 +152,8 @@ public record Policy(
                 drills,
                 promotion,
                 rebuild,
-                failure);
+                failure,
+                maxPauseMillis);
     }
 
     /** The durability with its limits, as text for operators. */
@@ -146,6 +162,7 @@ public record Policy(
                 + (priority == DEFAULT_PRIORITY ? "" : ", priority " + priority)
                 + (drills == DrillPolicy.NONE ? "" : ", drills " + drills.name().toLowerCase(Locale.ROOT))
                 + (survive == Survival.AUTO ? "" : ", survive " + survive.name().toLowerCase(Locale.ROOT))
+                + (maxPauseMillis == 0 ? "" : ", max pause " + maxPauseMillis + " ms")
                 + promotion.describe()
                 + (rebuild == RebuildPolicy.defaultFor(kind)
                         ? ""
