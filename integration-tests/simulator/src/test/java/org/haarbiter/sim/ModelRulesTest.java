@@ -16,7 +16,7 @@ class ModelRulesTest {
     private static final Pattern RULE = Pattern.compile("(?m)^  (\\w+): true; +--");
 
     @ParameterizedTest
-    @ValueSource(strings = {"lossless", "leases"})
+    @ValueSource(strings = {"lossless", "leases", "restart"})
     void eachRuleHasFailingVariantAndIsNamedInTheCode(String model) throws IOException {
         List<String> rules = RULE.matcher(Files.readString(ModelCheck.MODELS.resolve(model + ".m")))
                 .results()

@@ -775,6 +775,26 @@ final class MutantCatalog {
     /** Mutants that only one seed in thousands catches, or none. A scenario file catches each instead. */
     static final List<Mutant> RARE = List.of(
             scenarioMutant(
+                    "a host that answers a replica counts as silent",
+                    master("observed/PauseAllowance"),
+                    "!findsHostSilent(snapshot.adopted(), replica, primary)",
+                    "false"),
+            scenarioMutant(
+                    "an agent takes a restart lease that the log lacks",
+                    agent("AgentCore"),
+                    "primary.restartId() == requestedRestartId",
+                    "true"),
+            scenarioMutant(
+                    "a delayed report ends a restart lease",
+                    master("rules/RestartLeaseRule"),
+                    "snapshot.probedAfter(loggedNanos, primary)",
+                    "true"),
+            scenarioMutant(
+                    "the leader does not wait for a restart lease",
+                    master("observed/LeaseEvidence"),
+                    "ordinaryLeaseEndNanos(member) + restartNanos(member)",
+                    "ordinaryLeaseEndNanos(member)"),
+            scenarioMutant(
                     "a failover forgets the primary's unidentified clients",
                     master("rules/acks/UnmanagedAcksRule"),
                     "confirmed = failing",
