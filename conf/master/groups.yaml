@@ -18,6 +18,7 @@ groups:                             # by name; they must be adopted. Unlisted gr
     durability: bounded             # needs one of the two limits; 0 for none
     max-lag-millis: 10000           # a replica is not promoted automatically if it is further behind than this time,
     max-lag-transactions: 0         # or than this many transactions (Redis: bytes)
+    max-pause-millis: 1000          # a primary whose host is silent for longer is replaced; 0 for the lease
   search:
     members:                        # unlisted members get the default priority, 100
       search-3: {promotion-priority: 0}    # 1 is promoted first, 9999 last, 0 never

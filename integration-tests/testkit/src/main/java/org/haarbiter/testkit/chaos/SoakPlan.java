@@ -35,7 +35,7 @@ final class SoakPlan {
     private static final Timing TIMING = Timing.Profile.NORMAL.timing();
 
     /** The least that is left of a Redis primary's lease when a pause begins. */
-    private static final long REDIS_LEASE_MILLIS = (long) TIMING.minLeaseMillis() - TIMING.heartbeatIntervalMillis();
+    private static final long REDIS_LEASE_MILLIS = (long) TIMING.leaseMillis() - TIMING.heartbeatIntervalMillis();
 
     /**
      * A row of the table. {@code range} is the index of its upper bound in {@link #BOUNDS_MILLIS}, or 0 for all
