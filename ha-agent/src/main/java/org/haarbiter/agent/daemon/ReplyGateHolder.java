@@ -69,8 +69,11 @@ final class ReplyGateHolder {
     /** When the replies behind that gate are discarded; {@link Long#MAX_VALUE} until the server is fenced. */
     private long discardNanos = Long.MAX_VALUE;
 
-    /** The result of {@link #shut} for that gate; null if it was not shut. */
-    private @Nullable Future<Boolean> shutting;
+    /** True once {@link #withholdReplies} has shut that gate. */
+    private boolean shut;
+
+    /** The number of such gates that have been released. */
+    private long releases;
 
     private long checkedNanos;
     private Future<?> check = CompletableFuture.completedFuture(null);
@@ -173,24 +176,29 @@ final class ReplyGateHolder {
         }
         mayHaveLeftover = false;
         discardNanos = Long.MAX_VALUE;
-        shutting = null;
+        shut = false;
+        releases++;
         executor.execute(() -> removeLeftover(address, writes == WriteStatus.STOPPED));
         return true;
     }
 
     /** See {@link org.haarbiter.agent.engine.GracePeriod#withholdReplies}. {@link #update} ends that. Thread-safe. */
-    boolean withholdReplies() {
+    boolean withholdReplies(List<InetSocketAddress> listeners) {
         Future<Boolean> result;
         synchronized (this) {
             if (executor.isShutdown()) {
-                return false;
+                return shut;
+            }
+            long generation = releases;
+            if (shut) {
+                // A slow check must not cause a kill. A reload of the firewall may have deleted the table.
+                if (check.isDone()) {
+                    check = executor.submit(() -> onShut(findTable(address) != null || shut(address, listeners), generation));
+                }
+                return true;
             }
             abandonGate();
-            Future<Boolean> earlier = shutting;
-            // A reload of the firewall may have deleted the table.
-            result = executor.submit(() ->
-                    (earlier != null && earlier.get() && findTable(address) != null) || shut(address, virtualIps));
-            shutting = result;
+            result = executor.submit(() -> onShut(shut(address, listeners), generation));
         }
         try {
             return result.get(SHUT_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
@@ -202,14 +210,19 @@ final class ReplyGateHolder {
         return false;
     }
 
+    private synchronized boolean onShut(boolean success, long generation) {
+        shut = success && generation == releases;
+        return success;
+    }
+
     /** Closes the server's gate until an agent removes it; false if the server cannot have one. May block. */
-    static boolean shut(HostPort address, List<InetAddress> virtualIps) {
+    static boolean shut(HostPort address, List<InetSocketAddress> listeners) {
         try (ConnectionReset connections = new ConnectionReset(address)) {
             InetSocketAddress local = resolve(address);
-            if (!canGate(local) || connections.unavailable() != null) {
+            if (listeners.isEmpty() || !canGate(local) || connections.unavailable() != null) {
                 return false;
             }
-            ReplyGate.shut(local, virtualIps);
+            ReplyGate.shut(local, listeners);
             LOG.warn("withholding the replies of {} until it is fenced or confirmed as the primary", address);
             return true;
         } catch (IOException e) {

@@ -1,5 +1,8 @@
 package org.haarbiter.agent.daemon;
 
+import java.util.function.Predicate;
+import java.util.List;
+import java.net.InetSocketAddress;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
@@ -87,8 +90,8 @@ final class StopHook {
         engine.onKill(kill ->
                 kills.record(System.currentTimeMillis(), kill.reason(), "its agent had failed, and " + kill.detail()));
         AtomicBoolean withheld = new AtomicBoolean();
-        BooleanSupplier withholding = () -> {
-            withheld.set(withholdReplies(settings, agentStarted));
+        Predicate<List<InetSocketAddress>> withholding = listeners -> {
+            withheld.set(agentStarted.getAsBoolean() || ReplyGateHolder.shut(settings.identity().address(), listeners));
             return withheld.get();
         };
         boolean safe = fence(
@@ -108,16 +111,6 @@ final class StopHook {
         }
         kills.awaitWritten();
         return safe;
-    }
-
-    /** See {@link GracePeriod#withholdReplies}. An agent removes only a gate that it finds when it starts. */
-    private static boolean withholdReplies(AgentSettings settings, BooleanSupplier agentStarted) {
-        HostPort address = settings.identity().address();
-        boolean shut = !agentStarted.getAsBoolean() && ReplyGateHolder.shut(address, settings.virtualIps());
-        if (shut && agentStarted.getAsBoolean()) {
-            ReplyGateHolder.removeLeftover(address, false);
-        }
-        return shut || agentStarted.getAsBoolean();
     }
 
     /**
@@ -204,7 +197,7 @@ final class StopHook {
             Duration fenceTimeout,
             Duration timeout,
             @Nullable HandedOverLease lease,
-            BooleanSupplier withholding,
+            Predicate<List<InetSocketAddress>> withholding,
             BooleanSupplier leftToAgent) {
         if (!engine.capabilities().protocol().usesLeases()) {
             LOG.info("leaving the server unchanged: its own cluster elects the primary");

@@ -1,6 +1,8 @@
 package org.haarbiter.agent.engine;
 
-import java.util.function.BooleanSupplier;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.function.Predicate;
 
 /** The time that a server that is slow to fence has left before it must be killed. */
 @FunctionalInterface
@@ -16,14 +18,15 @@ public interface GracePeriod {
      * Asks for the alternative to a kill: the kernel withholds all that the server sends to other hosts, until it is
      * fenced or confirmed as the primary. May block briefly. Thread-safe.
      *
+     * @param listeners where the server accepts connections; an address may be the wildcard
      * @return false if that is impossible, or if the server has a successor, which makes its data dispensable
      */
-    default boolean withholdReplies() {
+    default boolean withholdReplies(List<InetSocketAddress> listeners) {
         return false;
     }
 
     /** This grace period, with that implementation of {@link #withholdReplies}. */
-    default GracePeriod orElse(BooleanSupplier withholding) {
+    default GracePeriod orElse(Predicate<List<InetSocketAddress>> withholding) {
         GracePeriod time = this;
         return new GracePeriod() {
             @Override
@@ -32,8 +35,8 @@ public interface GracePeriod {
             }
 
             @Override
-            public boolean withholdReplies() {
-                return withholding.getAsBoolean();
+            public boolean withholdReplies(List<InetSocketAddress> listeners) {
+                return withholding.test(listeners);
             }
         };
     }

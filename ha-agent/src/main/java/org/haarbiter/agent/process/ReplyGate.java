@@ -134,12 +134,12 @@ public final class ReplyGate implements Closeable {
     /**
      * Installs a gate that stays closed until it is replaced or removed, in place of any that the server has.
      *
+     * @param listeners the addresses to cover; an address may be the wildcard
      * @throws IOException as the constructor does
      */
-    public static void shut(InetSocketAddress server, List<InetAddress> virtualIps) throws IOException {
+    public static void shut(InetSocketAddress server, List<InetSocketAddress> listeners) throws IOException {
         byte[] table = table(server);
-        List<byte[]> rules =
-                replies(server, virtualIps).stream().map(ReplyGate::dropping).toList();
+        List<byte[]> rules = listeners.stream().map(listener -> dropping(isReplyFrom(listener))).toList();
         commit(deletion(server), create(NEW_TABLE, table), outputChain(table), outputRules(table, rules));
     }
 
@@ -225,7 +225,8 @@ public final class ReplyGate implements Closeable {
                 join(renewal, change(SET_UPDATE, OPEN_SHORT), change(SET_UPDATE, ARMED)),
                 join(renewal, length, compare(true, LONG_RENEWAL), destinationPort, change(SET_UPDATE, OPEN_LONG)),
                 join(renewal, length, compare(false, LONG_RENEWAL), destinationPort, change(SET_DELETE, OPEN_LONG))));
-        for (byte[] reply : replies(server, virtualIps)) {
+        for (InetAddress address : Stream.concat(Stream.of(server.getAddress()), virtualIps.stream()).toList()) {
+            byte[] reply = isReplyFrom(new InetSocketAddress(address, server.getPort()));
             byte[] hasData = join(hasTcpFlag(TCP_PSH, true), sourcePort);
             for (String open : timeouts.strict() ? List.<String>of() : List.of(OPEN_LONG, OPEN_SHORT)) {
                 rules.add(join(reply, hasData, isIn(open, true), change(SET_UPDATE, open)));
@@ -245,16 +246,14 @@ public final class ReplyGate implements Closeable {
                 outputRules(table, rules));
     }
 
-    /** The condition REPLY for each address. It leaves the source port in the register. */
-    private static List<byte[]> replies(InetSocketAddress server, List<InetAddress> virtualIps) {
-        return Stream.concat(Stream.of(server.getAddress()), virtualIps.stream())
-                .map(address -> join(
-                        isFrom(address),
-                        meta(META_PROTOCOL),
-                        compare(true, TCP),
-                        load(TRANSPORT_HEADER, 0, 2),
-                        compare(true, port(server))))
-                .toList();
+    /** The condition REPLY. It leaves the source port in the register. */
+    private static byte[] isReplyFrom(InetSocketAddress listener) {
+        return join(
+                listener.getAddress().isAnyLocalAddress() ? join() : isFrom(listener.getAddress()),
+                meta(META_PROTOCOL),
+                compare(true, TCP),
+                load(TRANSPORT_HEADER, 0, 2),
+                compare(true, port(listener)));
     }
 
     /** The agent's own connection is local, and a reset must reach the client. */

@@ -1,5 +1,8 @@
 package org.haarbiter.agent.process;
 
+import java.util.ArrayList;
+import java.util.List;
+import java.net.InetSocketAddress;
 import com.sun.jna.LastErrorException;
 import com.sun.jna.Memory;
 import java.io.IOException;
@@ -54,6 +57,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     private final ByteBuffer statText = statMemory.getByteBuffer(0, STAT_BYTES);
     private final ProcStat stat = new ProcStat();
     private final Set<Runnable> sessionClosers = ConcurrentHashMap.newKeySet();
+    private volatile List<InetSocketAddress> listeners = List.of();
     private volatile @Nullable String exitReason;
     private volatile boolean indirect;
     private volatile SqlProcessLocator.@Nullable Listener inheritedListener;
@@ -235,13 +239,21 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
             }
         }
         Object user = Files.getAttribute(process, "unix:uid");
+        List<InetSocketAddress> found = new ArrayList<>();
         for (SocketTable.TcpListener listener : SocketTable.tcpListeners(process.resolve("net"))) {
-            if (listener.address().getPort() == port
-                    && (inodes == null ? user.equals(listener.uid()) : inodes.contains(listener.inode()))) {
-                return true;
+            if (inodes == null
+                    ? listener.address().getPort() == port && user.equals(listener.uid())
+                    : inodes.contains(listener.inode())) {
+                found.add(listener.address());
             }
         }
-        return false;
+        listeners = List.copyOf(found);
+        return found.stream().anyMatch(address -> address.getPort() == port);
+    }
+
+    /** The addresses at which the last {@link #listensAt} has found the process listening. Thread-safe. */
+    public List<InetSocketAddress> listeners() {
+        return listeners;
     }
 
     @Override

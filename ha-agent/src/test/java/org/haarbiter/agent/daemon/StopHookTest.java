@@ -55,7 +55,7 @@ class StopHookTest {
                 TIMEOUT,
                 TIMEOUT,
                 null,
-                () -> false,
+                listeners -> false,
                 () -> false);
     }
 
@@ -125,7 +125,7 @@ class StopHookTest {
                 TIMEOUT,
                 TIMEOUT,
                 lease,
-                () -> false,
+                listeners -> false,
                 () -> false);
         return calls;
     }
@@ -158,7 +158,7 @@ class StopHookTest {
                     TIMEOUT,
                     TIMEOUT,
                     null,
-                    () -> false,
+                    listeners -> false,
                     () -> {
                         attempts.incrementAndGet();
                         return false;

@@ -150,7 +150,7 @@ class ReplyGateIT {
         Connection remote = connect();
         Connection local = connectFrom(serverHost);
         serverHost.call(() -> {
-            ReplyGate.shut(address, List.of());
+            ReplyGate.shut(address, List.of(new InetSocketAddress(address.getPort())));
             return true;
         });
         gate.renew(true);
