@@ -211,7 +211,8 @@ public final class AgentLoop implements AutoCloseable {
         this.virtualIps = virtualIps;
         this.replyGate = replyGate;
         GracePeriod untilDeadline = this::graceNanos;
-        this.gracePeriod = untilDeadline.orElse(listeners -> !core.isReplacedIn(latestGoal) && replyGate.withholdReplies(listeners));
+        this.gracePeriod = untilDeadline.orElse(
+                listeners -> !core.isReplacedIn(latestGoal) && replyGate.withholdReplies(listeners));
         this.probeExecutor = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-probe"));
         this.commandExecutor = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-command"));
         this.fenceExecutor = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-fence"));

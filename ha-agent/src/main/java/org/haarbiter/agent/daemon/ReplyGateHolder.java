@@ -193,7 +193,8 @@ final class ReplyGateHolder {
             if (shut) {
                 // A slow check must not cause a kill. A reload of the firewall may have deleted the table.
                 if (check.isDone()) {
-                    check = executor.submit(() -> onShut(findTable(address) != null || shut(address, listeners), generation));
+                    check = executor.submit(
+                            () -> onShut(findTable(address) != null || shut(address, listeners), generation));
                 }
                 return true;
             }

@@ -1,14 +1,14 @@
 package org.haarbiter.agent.daemon;
 
-import java.util.function.Predicate;
-import java.util.List;
-import java.net.InetSocketAddress;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import org.haarbiter.agent.core.AgentCore;
 import org.haarbiter.agent.core.HandedOverLease;
 import org.haarbiter.agent.engine.Engine;
@@ -20,7 +20,6 @@ import org.haarbiter.agent.state.AdoptionMarker;
 import org.haarbiter.agent.state.EpochFile;
 import org.haarbiter.agent.state.KillFile;
 import org.haarbiter.agent.state.MarkerFile;
-import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Deadline;
@@ -91,7 +90,8 @@ final class StopHook {
                 kills.record(System.currentTimeMillis(), kill.reason(), "its agent had failed, and " + kill.detail()));
         AtomicBoolean withheld = new AtomicBoolean();
         Predicate<List<InetSocketAddress>> withholding = listeners -> {
-            withheld.set(agentStarted.getAsBoolean() || ReplyGateHolder.shut(settings.identity().address(), listeners));
+            withheld.set(agentStarted.getAsBoolean()
+                    || ReplyGateHolder.shut(settings.identity().address(), listeners));
             return withheld.get();
         };
         boolean safe = fence(

@@ -139,7 +139,9 @@ public final class ReplyGate implements Closeable {
      */
     public static void shut(InetSocketAddress server, List<InetSocketAddress> listeners) throws IOException {
         byte[] table = table(server);
-        List<byte[]> rules = listeners.stream().map(listener -> dropping(isReplyFrom(listener))).toList();
+        List<byte[]> rules = listeners.stream()
+                .map(listener -> dropping(isReplyFrom(listener)))
+                .toList();
         commit(deletion(server), create(NEW_TABLE, table), outputChain(table), outputRules(table, rules));
     }
 
@@ -225,7 +227,8 @@ public final class ReplyGate implements Closeable {
                 join(renewal, change(SET_UPDATE, OPEN_SHORT), change(SET_UPDATE, ARMED)),
                 join(renewal, length, compare(true, LONG_RENEWAL), destinationPort, change(SET_UPDATE, OPEN_LONG)),
                 join(renewal, length, compare(false, LONG_RENEWAL), destinationPort, change(SET_DELETE, OPEN_LONG))));
-        for (InetAddress address : Stream.concat(Stream.of(server.getAddress()), virtualIps.stream()).toList()) {
+        for (InetAddress address : Stream.concat(Stream.of(server.getAddress()), virtualIps.stream())
+                .toList()) {
             byte[] reply = isReplyFrom(new InetSocketAddress(address, server.getPort()));
             byte[] hasData = join(hasTcpFlag(TCP_PSH, true), sourcePort);
             for (String open : timeouts.strict() ? List.<String>of() : List.of(OPEN_LONG, OPEN_SHORT)) {

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param survive what the group must survive: {@code host}, {@code site}, or {@code auto} for {@code site} if its
  *     members are in several sites
  * @param maxPauseMillis unless {@code lossless}: the longest pause of the primary that causes no failover, in ms, at
- *     most 60000; 0 for the lease
+ *     most the lease; 0 for the lease
  */
 public record PolicyPatch(
         @Nullable String durability,
@@ -48,9 +48,6 @@ public record PolicyPatch(
 
     /** The highest value of {@link #catchUpTimeoutMillis}. */
     public static final long MAX_CATCH_UP_TIMEOUT_MILLIS = 600_000;
-
-    /** The highest value of {@link #maxPauseMillis}. */
-    public static final long MAX_PAUSE_MILLIS = 60_000;
 
     /** Changes nothing. */
     public static final PolicyPatch NONE =

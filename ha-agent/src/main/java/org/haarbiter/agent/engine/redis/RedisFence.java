@@ -162,7 +162,9 @@ final class RedisFence {
             try {
                 demoted = repeat(command, target, () -> Math.max(0, gracePeriod.remainingNanos() - WITHHOLDING_NANOS));
             } catch (RedisException e) {
-                if (target.process().pollExit() == null && !writability.isFenced() && gracePeriod.withholdReplies(target.process().listeners())) {
+                if (target.process().pollExit() == null
+                        && !writability.isFenced()
+                        && gracePeriod.withholdReplies(target.process().listeners())) {
                     connectionReset.resetLocalClients();
                     throw new EngineException(
                             "the server does not obey its fence, so its replies are withheld: " + e.getMessage(), e);

@@ -219,9 +219,7 @@ public final class GroupFile {
                 priorities,
                 section.has("rebuild") ? kebab(section.oneOf("rebuild", Rebuild.class)) : defaults.rebuild(),
                 section.has("survive") ? kebab(section.oneOf("survive", Survive.class)) : defaults.survive(),
-                section.has("max-pause-millis")
-                        ? Long.valueOf(section.longAt("max-pause-millis", 0, PolicyPatch.MAX_PAUSE_MILLIS))
-                        : defaults.maxPauseMillis());
+                number(section, "max-pause-millis", defaults.maxPauseMillis()));
     }
 
     private static SortedMap<String, Long> priorities(SettingsSection group) {

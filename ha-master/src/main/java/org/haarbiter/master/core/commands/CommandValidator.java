@@ -212,7 +212,7 @@ public final class CommandValidator {
         }
         long maxPauseMillis = patch.maxPauseMillis() == null ? before.maxPauseMillis() : patch.maxPauseMillis();
         if (problem == null) {
-            problem = pauseProblem(maxPauseMillis, durability, kind);
+            problem = pauseProblem(maxPauseMillis, snapshot.settings().leaseMillis(), durability, kind);
         }
         if (problem == null && drills == DrillPolicy.KILL && kind.streamed()) {
             problem =
@@ -241,10 +241,11 @@ public final class CommandValidator {
                 "");
     }
 
-    private static @Nullable String pauseProblem(long maxPauseMillis, Durability durability, ReplicationProtocol kind) {
+    private static @Nullable String pauseProblem(
+            long maxPauseMillis, int leaseMillis, Durability durability, ReplicationProtocol kind) {
         String value = "max-pause-millis is " + maxPauseMillis;
-        if (maxPauseMillis < 0 || maxPauseMillis > PolicyPatch.MAX_PAUSE_MILLIS) {
-            return value + " (must be 0 to " + PolicyPatch.MAX_PAUSE_MILLIS + ")";
+        if (maxPauseMillis < 0 || maxPauseMillis > leaseMillis) {
+            return value + " (must be 0 to lease-millis = " + leaseMillis + ")";
         }
         return maxPauseMillis > 0 && (durability == Durability.LOSSLESS || kind.electsPrimary())
                 ? value + " (must be 0): a lossless group or a Redis Cluster shard does not wait for a paused primary"

@@ -47,9 +47,7 @@ public final class PrimaryUnreachableRule {
                     cause + "; but some of its nodes are running, and may accept writes until the agent of the elected"
                             + " node fences them (start that agent or let it log in, or stop the nodes)");
         }
-        if (snapshot.leases().isAgentRestarting()
-                && group.protocol().streamed()
-                && group.durability() == Durability.LOSSLESS) {
+        if (snapshot.leases().isAgentRestarting() && group.protocol().streamed()) {
             // No replica could show that the cluster is serving, and the selection would wait for the lease anyway.
             return new Block(
                     cause + "; but its agent is restarting",
