@@ -41,6 +41,16 @@ class PrimaryProberTest {
     }
 
     @Test
+    void keepsProbingWhileTheFailoverWaitsForTheHost() {
+        millisUntilUnreachable();
+        prober.onGoal(new Goal(1, 2, new RoleGoal.Sealed(""), "a switch is in progress"), now);
+        assertThat(run(3_500)).contains(Probe.CONNECT);
+        assertThat(prober.unreachableEpoch()).isEqualTo(1);
+        prober.onHostResponse("db1", now);
+        assertThat(prober.unreachableEpoch()).isZero();
+    }
+
+    @Test
     void healthyPrimaryGetsOnlyPings() {
         for (int i = 0; i < 50; i++) {
             prober.onPong("db1", now);

@@ -288,6 +288,25 @@ class ServerMonitorTest {
     }
 
     @Test
+    void serverThatOnlyAnswersBusyIsHungAfterTheBusyTimeoutAndHasPausedMeanwhile() {
+        server.timedMonitor.attach(server.process);
+        server.probe(null);
+        server.timedMonitor.observe(0);
+        server.failure = ProbeException.busy("a script");
+        assertThat(server.timedMonitor.observe(0).state()).isEqualTo(ServerState.BLOCKED);
+
+        server.nowNanos += 30_000_000_000L;
+        Observation hung = server.timedMonitor.observe(0);
+        assertThat(hung.state()).isEqualTo(ServerState.HUNG);
+        assertThat(hung.server().pausedMillis()).isEqualTo(30_000);
+
+        server.failure = null;
+        server.timedMonitor.observe(0);
+        server.failure = ProbeException.busy("the next script");
+        assertThat(server.timedMonitor.observe(0).state()).isEqualTo(ServerState.BLOCKED);
+    }
+
+    @Test
     void lastRunningIncludesBlockedButNotHungServer() {
         server.probe(null);
         server.probe(ProbeException.rejected(ServerState.BLOCKED, "busy with a script"));

@@ -25,6 +25,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.haarbiter.agent.engine.Engine;
@@ -542,6 +543,56 @@ abstract class RedisContract extends EngineContract<RedisServer> {
             primary.write(1_000_001);
         }
         assertThat(settings(primary)).isEqualTo(settings);
+    }
+
+    @Test
+    void provisionalFenceKeepsRoleLinksAndHistory() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<RedisServer> primary = nodes.get(0);
+        primary.write(1);
+        primary.probe();
+        String settings = settings(primary);
+        String history = primary.probe().received().split(":", 2)[0];
+        try (Jedis root = primary.server.connect(TestAccount.ROOT)) {
+            root.configResetStat();
+        }
+
+        primary.engine.fenceProvisionally(EngineNode.TIMEOUT, EngineNode.TIMEOUT::toNanos);
+
+        assertThat(primary.probe().writable()).isFalse();
+        assertThatThrownBy(() -> primary.write(2)).hasMessageContaining("NOREPLICAS");
+        primary.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        primary.write(3);
+        awaitRow(nodes.get(1), 3);
+        assertThat(primary.probe().received()).startsWith(history + ":");
+        assertThat(settings(primary)).isEqualTo(settings);
+        try (Jedis root = primary.server.connect(TestAccount.ROOT)) {
+            assertThat(root.info("stats")).contains("sync_full:0", "sync_partial_ok:0");
+        }
+    }
+
+    /** The server stops right after the agent's check of the lease, and would run the command whenever it resumes. */
+    @Test
+    void latePromotionIsUndoneWithoutKill() throws Exception {
+        startNodes(1);
+        EngineNode<RedisServer> node = nodes.get(0);
+        BooleanSupplier freezingCheck = () -> {
+            node.server.freeze();
+            return true;
+        };
+        assertThatThrownBy(
+                        () -> node.engine.promote(new PromoteRequest(1, "", 0), freezingCheck, Duration.ofSeconds(2)))
+                .hasMessageContaining("timed out");
+        node.server.thaw();
+
+        try (Jedis root = node.server.connect(TestAccount.ROOT)) {
+            Polling.await("the late promotion", EngineNode.TIMEOUT)
+                    .until(() -> root.info("replication").contains("role:master"));
+        }
+        assertThat(node.probe().writable()).isFalse();
+        assertThat(node.exits).isEmpty();
+        node.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        node.write(1);
     }
 
     private static String settings(EngineNode<RedisServer> node) {

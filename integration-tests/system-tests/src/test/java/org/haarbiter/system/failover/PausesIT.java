@@ -18,7 +18,9 @@ import java.sql.Statement;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.system.SharedResources;
@@ -58,8 +60,8 @@ class PausesIT {
     static final SharedResources SHARED = new SharedResources("pauses");
 
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
-    /** Longer than the probe and heartbeat timeouts and the shortest lease, and shorter than the full lease. */
-    private static final long PAUSE_MILLIS = 2_400;
+    /** Longer than the probe and heartbeat timeouts, long enough for a fence, and shorter than the lease. */
+    private static final long PAUSE_MILLIS = 2_600;
 
     /** Blocks the server for as many ms as its argument says. */
     private static final String BUSY_SCRIPT =
@@ -256,8 +258,7 @@ class PausesIT {
         nft(cluster, primary, "flush ruleset");
         Polling.await("the gate is added again", TIMEOUT).until(() -> hasGate(cluster, primary));
 
-        String other = cluster.topology()
-                .memberName(primary.name().equals(cluster.topology().memberName(1)) ? 2 : 1);
+        String other = otherMember(cluster, primary);
         cluster.switchOver(other, "test");
         Polling.await("the gate is removed", TIMEOUT).until(() -> !hasGate(cluster, primary));
 
@@ -280,7 +281,6 @@ class PausesIT {
             dropOutgoing(cluster, old, "tcp sport != " + old.address().port());
             // Until shortly before the fence. On a slow machine the fence may come first, and disconnect the client.
             Thread.sleep(1_000);
-            // After an earlier pause the primary has the full lease, which ends later.
             Polling.await("the lease is about to expire", TIMEOUT)
                     .until(() -> !nft(cluster, old, "list ruleset").matches("(?s).*set open_long [^}]*elements.*"));
             freezeHost(cluster, old);
@@ -364,6 +364,107 @@ class PausesIT {
                 thawHost(cluster, primary);
             }
         });
+    }
+
+    /** Neither a leader nor its peers renew the lease, and the server cannot obey its fence. */
+    @Test
+    @Order(8)
+    void busyRedisPrimaryWithoutLeaseKeepsItsDataAndWithholdsItsReplies() throws Exception {
+        TestCluster cluster = redis();
+        DatabaseServer primary = cluster.awaitPrimary(TIMEOUT);
+        Path log = cluster.agents().configFile(primary.name()).resolveSibling("log");
+        int before = Files.readString(log).length();
+        try (Socket client = logIn(cluster, primary)) {
+            cluster.masters().names().forEach(name -> cluster.master(name).freeze());
+            try {
+                send(client, writingScript(6_000));
+                dropOutgoing(
+                        cluster, primary, "tcp sport != " + primary.address().port());
+                Polling.await("the replies are withheld", TIMEOUT)
+                        .until(() -> Files.readString(log).indexOf("withholding the replies", before) >= 0);
+                // The script's write ends without a lease.
+                assertThatThrownBy(() -> reply(client)).isInstanceOf(SocketException.class);
+            } finally {
+                nft(cluster, primary, "delete table ip fault");
+                cluster.masters().names().forEach(name -> cluster.master(name).thaw());
+            }
+        }
+        cluster.recover(TIMEOUT);
+        assertThat(Files.readString(log).substring(before)).doesNotContain("killing the server");
+        try (Socket client = logIn(cluster, cluster.awaitPrimary(TIMEOUT))) {
+            assertThat(reply(send(client, "INCR script-6000"))).isEqualTo(":2");
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    @Order(8)
+    void endlessScriptIsKilledOrElseItsPrimaryReplaced(boolean writes) throws Exception {
+        TestCluster cluster = redis();
+        DatabaseServer primary = cluster.awaitPrimary(TIMEOUT);
+        long epoch = epoch(cluster);
+        try (Socket client = logIn(cluster, primary)) {
+            send(client, writes ? writingScript(600_000) : BUSY_SCRIPT + " 0 600000");
+            GroupView after = cluster.api()
+                    .await(
+                            TestCluster.GROUP,
+                            "has ended the script",
+                            TIMEOUT,
+                            group -> group.epoch() > epoch && group.phase().equals("steady"));
+            assertThat(after.primary().equals(primary.name())).isEqualTo(!writes);
+        }
+        if (writes) {
+            Polling.await("the kill", TIMEOUT).until(() -> !primary.isAlive());
+        }
+        cluster.recover(TIMEOUT);
+        // The next tests count their own hangs.
+        cluster.switchOver(otherMember(cluster, cluster.awaitPrimary(TIMEOUT)), "test");
+    }
+
+    /** The lease is too short for a watchdog, so the kernel must stop the primary of a frozen agent. */
+    @Test
+    @Order(8)
+    void shortMaxPauseSurvivesPauseAndIsEnforcedWithoutAgent() throws Exception {
+        TestCluster cluster = redis();
+        DatabaseServer primary = cluster.awaitPrimary(TIMEOUT);
+        setMaxPause(cluster, 1_000);
+        try {
+            verifyHarmless(cluster, paused -> {
+                freezeHost(cluster, paused);
+                Thread.sleep(700);
+                thawHost(cluster, paused);
+            });
+            Polling.await("a strict gate", TIMEOUT)
+                    .until(() -> hasGate(cluster, primary)
+                            && !nft(cluster, primary, "list ruleset").contains("psh"));
+            try (Socket client = logIn(cluster, primary)) {
+                client.setSoTimeout(1_000);
+                cluster.agent(primary.name()).freeze();
+                Polling.await("the busy primary falls silent", TIMEOUT)
+                        .until(() -> replyOrError(send(client, "SET without-agent 2"))
+                                .contains("SocketTimeout"));
+                awaitReplaced(cluster, primary);
+            } finally {
+                cluster.agent(primary.name()).thaw();
+            }
+        } finally {
+            setMaxPause(cluster, 0);
+        }
+    }
+
+    private static void setMaxPause(TestCluster cluster, long millis) throws Exception {
+        PolicyPatch patch = new PolicyPatch(null, null, null, null, null, null, null, null, null, null, null, millis);
+        cluster.api().command(new AdminCommand.SetPolicy(TestCluster.GROUP, patch, "test", "test"));
+    }
+
+    private static String writingScript(long millis) {
+        return BUSY_SCRIPT.replace("local stop", "redis.call('INCR', KEYS[1]) local stop") + " 1 script-" + millis + " "
+                + millis;
+    }
+
+    private static String otherMember(TestCluster cluster, DatabaseServer server) {
+        return cluster.topology()
+                .memberName(server.name().equals(cluster.topology().memberName(1)) ? 2 : 1);
     }
 
     @Test
