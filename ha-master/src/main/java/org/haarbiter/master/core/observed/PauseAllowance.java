@@ -56,9 +56,10 @@ public final class PauseAllowance {
 
     /**
      * When the primary's host has been silent for longer than the pause; {@link Long#MAX_VALUE} unless all running
-     * replicas find it silent. They report that a suspicion timeout after the pause began, and its end sooner.
+     * replicas find it silent. They report that at least a suspicion timeout after the pause began, and its end
+     * within two fifths of one. That timeout is at least a heartbeat interval in every profile.
      */
-    private static long silentHostNanos(GroupSnapshot snapshot, ReceivedReport primary) {
+    public static long silentHostNanos(GroupSnapshot snapshot, ReceivedReport primary) {
         List<ReceivedReport> replicas = snapshot.runningReplicas();
         long sinceNanos = primary.arrivedNanos();
         for (ReceivedReport replica : replicas) {
@@ -67,7 +68,8 @@ public final class PauseAllowance {
             }
             sinceNanos = Math.max(sinceNanos, replica.sinceNanos(MemberClock.PRIMARY_UNREACHABLE));
         }
-        return replicas.isEmpty() ? Long.MAX_VALUE : sinceNanos + pauseNanos(snapshot);
+        long elapsedNanos = Nanos.ofMillis(snapshot.settings().waits().heartbeatIntervalMillis()) * 2 / 5;
+        return replicas.isEmpty() ? Long.MAX_VALUE : sinceNanos - elapsedNanos + pauseNanos(snapshot);
     }
 
     /**
