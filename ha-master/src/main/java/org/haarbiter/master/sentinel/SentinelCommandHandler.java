@@ -113,6 +113,11 @@ final class SentinelCommandHandler {
                 && !upperArg(request, 1).equals("MYID");
     }
 
+    /** The group whose primary's address the request asks for; null for any other request. */
+    static @Nullable String primaryAskedFor(List<String> request) {
+        return request.size() == 3 && upperArg(request, 1).equals("GET-MASTER-ADDR-BY-NAME") ? request.get(2) : null;
+    }
+
     Response handle(List<String> request) {
         if (request.isEmpty()) {
             // Like Redis, for an empty line.

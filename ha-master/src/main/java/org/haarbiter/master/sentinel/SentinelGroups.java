@@ -11,8 +11,12 @@ import java.util.stream.Stream;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
+import org.haarbiter.master.core.observed.PauseAllowance;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.failover.Readiness;
+import org.haarbiter.master.core.rules.goals.GoalPlanner;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
@@ -38,12 +42,21 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
         }
     }
 
+    /** The failover from a silent host that a group expects. */
+    private record DueFailover(String primary, long nanos) {}
+
+    /**
+     * How long a query for the primary's address may wait for a due failover. Clients' timeouts are usually longer.
+     */
+    static final long MAX_HOLD_NANOS = 400_000_000;
+
     private final long heartbeatTimeoutNanos;
     private final Ticker ticker;
     private final SentinelEvents events;
     private volatile ClusterState state = ClusterState.empty();
     private volatile Tick lastTick = new Tick(Map.of(), 0);
     private volatile Map<String, String> failoverBlockers = Map.of();
+    private volatile Map<String, DueFailover> dueFailovers = Map.of();
 
     /** The groups whose agents report Redis servers, as of the last evaluation. Confined to the decision thread. */
     private List<String> reportingGroups = List.of();
@@ -91,6 +104,7 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
         boolean evaluate = nowNanos - evaluatedNanos >= EVALUATION_NANOS;
         evaluatedNanos = evaluate ? nowNanos : evaluatedNanos;
         TreeMap<String, String> newBlockers = new TreeMap<>();
+        TreeMap<String, DueFailover> newDue = new TreeMap<>();
         for (Group group : arbiter.state().groups().values()) {
             if (SentinelGroup.isMonitored(group)) {
                 newReports.put(group.name(), new TreeMap<>(arbiter.reportsOf(group.name())));
@@ -98,6 +112,10 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
                 String blocker = readiness != null ? readiness.firstBlocker() : failoverBlockers.get(group.name());
                 if (blocker != null) {
                     newBlockers.put(group.name(), blocker);
+                }
+                if (arbiter.reportsOf(group.name()).values().stream()
+                        .anyMatch(last -> last.report().agentStatus().primaryUnreachableEpoch() != 0)) {
+                    newDue.put(group.name(), dueFailover(arbiter.snapshot(group.name(), nowNanos, timestampMillis)));
                 }
             }
         }
@@ -113,7 +131,34 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
         observed.forEach(name -> newReports.put(name, arbiter.reportsOfKnownMembers(name, nowNanos)));
         lastTick = new Tick(newReports, nowNanos);
         failoverBlockers = newBlockers;
+        dueFailovers = newDue;
         newReports.keySet().forEach(this::announce);
+    }
+
+    private static DueFailover dueFailover(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        if (primary == null) {
+            return new DueFailover(group.primary(), Long.MAX_VALUE);
+        }
+        long leaseNanos = Nanos.ofMillis(GoalPlanner.steadyLeaseMillis(group, primary.report(), snapshot.settings()));
+        return new DueFailover(
+                group.primary(),
+                Math.max(PauseAllowance.silentHostNanos(snapshot, primary), primary.arrivedNanos() + leaseNanos));
+    }
+
+    /**
+     * True if the group's primary is on a silent host, and is due to be replaced within {@link #MAX_HOLD_NANOS}. A client
+     * that got its address now would wait for a connection timeout.
+     */
+    boolean isAboutToFailOver(String name) {
+        Group group = state.group(name);
+        DueFailover due = dueFailovers.get(name);
+        return group != null
+                && due != null
+                && due.primary().equals(group.primary())
+                && due.nanos() != Long.MAX_VALUE
+                && Math.abs(due.nanos() - ticker.nanos()) < MAX_HOLD_NANOS;
     }
 
     private void announce(String name) {

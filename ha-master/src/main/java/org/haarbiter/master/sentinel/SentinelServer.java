@@ -98,11 +98,14 @@ public final class SentinelServer implements AutoCloseable {
 
     private record Event(String channel, String message) {}
 
+    /** A query that waits for its group's failover. */
+    private record HeldQuery(String group, Runnable answer) {}
+
     private final BlockingQueue<Event> events = new LinkedBlockingQueue<>(MAX_QUEUED_EVENTS);
     private final AtomicBoolean deliveryScheduled = new AtomicBoolean();
     private final HostPort bindAddress;
     private volatile SentinelCommandHandler.ServerInfo serverInfo;
-    private final SentinelCommandHandler.GroupSource groups;
+    private final SentinelGroups groups;
     private final ReadIndexBarrier barrier;
     private final EventLoopGroup loops = new MultiThreadIoEventLoopGroup(
             THREADS, new DefaultThreadFactory("sentinel", true), NioIoHandler.newFactory());
@@ -248,6 +251,7 @@ public final class SentinelServer implements AutoCloseable {
         private final SentinelCommandHandler handler;
         private final ArrayDeque<List<String>> pending = new ArrayDeque<>();
         private boolean busy;
+        private @Nullable HeldQuery held;
         private boolean throttled;
         private boolean rejected;
         private long lastCommandNanos;
@@ -341,19 +345,42 @@ public final class SentinelServer implements AutoCloseable {
                     continue;
                 }
                 busy = true;
-                barrier.catchUp()
-                        .whenComplete((ignored, failure) -> context.executor().execute(() -> {
-                            busy = false;
-                            send(
-                                    context,
-                                    failure == null
-                                            ? handler.handle(request)
-                                            : SentinelCommandHandler.Response.of(RespReply.error(
-                                                    "this master of HA Arbiter cannot reach a quorum, so its"
-                                                            + " reply might be stale; try another master")));
-                            processPending(context);
-                        }));
+                String group = SentinelCommandHandler.primaryAskedFor(request);
+                if (group != null && groups.isAboutToFailOver(group)) {
+                    hold(context, group, request);
+                } else {
+                    answerFromGroups(context, request);
+                }
             }
+        }
+
+        /** Answers the request once the group has a new primary, or after a short timeout. */
+        private void hold(ChannelHandlerContext context, String group, List<String> request) {
+            HeldQuery query = new HeldQuery(group, () -> answerFromGroups(context, request));
+            held = query;
+            context.executor().schedule(() -> release(query), SentinelGroups.MAX_HOLD_NANOS, TimeUnit.NANOSECONDS);
+        }
+
+        private void release(HeldQuery query) {
+            if (query.equals(held)) {
+                held = null;
+                query.answer().run();
+            }
+        }
+
+        private void answerFromGroups(ChannelHandlerContext context, List<String> request) {
+            barrier.catchUp()
+                    .whenComplete((ignored, failure) -> context.executor().execute(() -> {
+                        busy = false;
+                        send(
+                                context,
+                                failure == null
+                                        ? handler.handle(request)
+                                        : SentinelCommandHandler.Response.of(RespReply.error(
+                                                "this master of HA Arbiter cannot reach a quorum, so its"
+                                                        + " reply might be stale; try another master")));
+                        processPending(context);
+                    }));
         }
 
         private void watch(ChannelHandlerContext context, List<String> request) {
@@ -410,6 +437,10 @@ public final class SentinelServer implements AutoCloseable {
         }
 
         void deliver(List<Event> batch) {
+            HeldQuery query = held;
+            if (query != null && !groups.isAboutToFailOver(query.group())) {
+                release(query);
+            }
             List<RespReply> messages = new ArrayList<>();
             batch.forEach(event -> messages.addAll(handler.messagesFor(event.channel(), event.message())));
             if (!messages.isEmpty()) {
