@@ -12,18 +12,12 @@ import java.nio.ByteOrder;
  * notice a move. Needs CAP_NET_RAW. Not thread-safe.
  */
 public final class AddressAnnouncer implements AutoCloseable {
-    static final short AF_PACKET = 17;
     private static final int EAFNOSUPPORT = 97;
-    private static final short ETH_P_IP = 0x0800;
-    static final short ETH_P_ARP = 0x0806;
-    private static final short ETH_P_IPV6 = (short) 0x86dd;
     private static final int SOCKADDR_LL_BYTES = 20;
     private static final byte[] BROADCAST_MAC = {-1, -1, -1, -1, -1, -1};
     private static final byte[] ALL_NODES_MAC = {0x33, 0x33, 0, 0, 0, 1};
     private static final int IPV6_HEADER_BYTES = 40;
     private static final short ADVERTISEMENT_BYTES = 32;
-    static final byte ICMPV6 = 58;
-    static final byte NEIGHBOUR_ADVERTISEMENT = (byte) 136;
     private static final int OVERRIDE_FLAG = 0x2000_0000;
 
     /** Stays open, because closing a packet socket takes about 15 ms. */
@@ -34,7 +28,7 @@ public final class AddressAnnouncer implements AutoCloseable {
         try {
             if (fd < 0) {
                 // With protocol 0 the socket receives nothing.
-                fd = LibC.socket(AF_PACKET, LibC.SOCK_DGRAM | LibC.SOCK_CLOEXEC | LibC.SOCK_NONBLOCK, 0);
+                fd = LibC.socket(LibC.AF_PACKET, LibC.SOCK_DGRAM | LibC.SOCK_CLOEXEC | LibC.SOCK_NONBLOCK, 0);
             }
         } catch (LastErrorException e) {
             boolean denied = e.getErrorCode() == LibC.EPERM || e.getErrorCode() == EAFNOSUPPORT;
@@ -51,7 +45,7 @@ public final class AddressAnnouncer implements AutoCloseable {
         byte[] address = ip.address().getAddress();
         try {
             if (address.length > 4) {
-                send(fd, ip, neighbourAdvertisement(address, ip.mac()), ETH_P_IPV6, ALL_NODES_MAC);
+                send(fd, ip, neighbourAdvertisement(address, ip.mac()), LibC.ETH_P_IPV6, ALL_NODES_MAC);
             } else {
                 sendArp(fd, ip, address);
             }
@@ -65,7 +59,7 @@ public final class AddressAnnouncer implements AutoCloseable {
                 Memory target = new Memory(SOCKADDR_LL_BYTES)) {
             payload.write(0, packet, 0, packet.length);
             ByteBuffer link = target.getByteBuffer(0, SOCKADDR_LL_BYTES);
-            link.order(ByteOrder.nativeOrder()).putShort(AF_PACKET);
+            link.order(ByteOrder.nativeOrder()).putShort(LibC.AF_PACKET);
             link.order(ByteOrder.BIG_ENDIAN).putShort(protocol);
             link.order(ByteOrder.nativeOrder()).putInt(ip.interfaceIndex());
             link.putShort((short) 0).put((byte) 0).put((byte) BROADCAST_MAC.length);
@@ -83,21 +77,24 @@ public final class AddressAnnouncer implements AutoCloseable {
         byte[] address = ip.address().getAddress();
         byte[] mac = ip.mac();
         ByteBuffer packet = ByteBuffer.allocate(28);
-        packet.putShort((short) 1).putShort(ETH_P_IP).put((byte) mac.length).put((byte) address.length);
+        packet.putShort((short) 1)
+                .putShort(LibC.ETH_P_IP)
+                .put((byte) mac.length)
+                .put((byte) address.length);
         packet.putShort((short) 1)
                 .put(mac)
                 .put(sender)
                 .put(new byte[mac.length])
                 .put(address);
-        send(socket, ip, packet.array(), ETH_P_ARP, BROADCAST_MAC);
+        send(socket, ip, packet.array(), LibC.ETH_P_ARP, BROADCAST_MAC);
     }
 
     private static byte[] neighbourAdvertisement(byte[] address, byte[] mac) {
         ByteBuffer packet = ByteBuffer.allocate(IPV6_HEADER_BYTES + ADVERTISEMENT_BYTES);
         // Receivers ignore any hop limit but 255. The destination is ff02::1.
-        packet.putInt(6 << 28).putShort(ADVERTISEMENT_BYTES).put(ICMPV6).put((byte) 255);
+        packet.putInt(6 << 28).putShort(ADVERTISEMENT_BYTES).put(LibC.ICMPV6).put((byte) 255);
         packet.put(address).putLong(0xff02L << 48).putLong(1);
-        packet.put(NEIGHBOUR_ADVERTISEMENT)
+        packet.put(LibC.NEIGHBOUR_ADVERTISEMENT)
                 .put((byte) 0)
                 .putShort((short) 0)
                 .putInt(OVERRIDE_FLAG)
@@ -105,7 +102,7 @@ public final class AddressAnnouncer implements AutoCloseable {
         // Option 2, the target's link-layer address, one unit of 8 bytes long.
         packet.put((byte) 2).put((byte) 1).put(mac);
         // The checksum covers the length, the protocol, and everything from the source address on.
-        int sum = ADVERTISEMENT_BYTES + ICMPV6;
+        int sum = ADVERTISEMENT_BYTES + LibC.ICMPV6;
         for (int offset = 8; offset < packet.capacity(); offset += 2) {
             sum += packet.getChar(offset);
             sum = (sum & 0xffff) + (sum >>> 16);

@@ -19,7 +19,6 @@ import org.jspecify.annotations.Nullable;
  * CAP_NET_RAW. Never blocks. Not thread-safe.
  */
 public final class AddressConflictDetector implements AutoCloseable {
-    private static final short AF_INET6 = 10;
     private static final int IPPROTO_IPV6 = 41;
     private static final int IPV6_MULTICAST_HOPS = 18;
     private static final int IPV6_MULTICAST_LOOP = 19;
@@ -27,7 +26,6 @@ public final class AddressConflictDetector implements AutoCloseable {
     private static final byte NEIGHBOUR_SOLICITATION = (byte) 135;
     private static final int SOLICITED_FLAG = 0x40;
     private static final short ARP_REPLY = 2;
-    private static final int MAC_BYTES = 6;
     private static final int PACKET_BYTES = 64;
 
     /** More than a socket's default buffer holds. */
@@ -83,14 +81,14 @@ public final class AddressConflictDetector implements AutoCloseable {
     private void open() {
         int flags = LibC.SOCK_CLOEXEC | LibC.SOCK_NONBLOCK;
         if (ipv6) {
-            fd = LibC.socket(AF_INET6, LibC.SOCK_RAW | flags, AddressAnnouncer.ICMPV6);
+            fd = LibC.socket(LibC.AF_INET6, LibC.SOCK_RAW | flags, LibC.ICMPV6);
             // Receivers ignore any hop limit but 255.
             setOption(IPV6_MULTICAST_HOPS, 255);
             setOption(IPV6_MULTICAST_LOOP, 0);
         } else {
-            ByteBuffer protocol = ByteBuffer.allocate(2).putShort(AddressAnnouncer.ETH_P_ARP);
+            ByteBuffer protocol = ByteBuffer.allocate(2).putShort(LibC.ETH_P_ARP);
             int networkOrder = protocol.order(ByteOrder.nativeOrder()).getChar(0);
-            fd = LibC.socket(AddressAnnouncer.AF_PACKET, LibC.SOCK_DGRAM | flags, networkOrder);
+            fd = LibC.socket(LibC.AF_PACKET, LibC.SOCK_DGRAM | flags, networkOrder);
         }
     }
 
@@ -111,7 +109,7 @@ public final class AddressConflictDetector implements AutoCloseable {
             // Option 1, the source's link-layer address, one unit of 8 bytes long.
             packet.put((byte) 1).put((byte) 1).put(ip.mac());
             ByteBuffer group = target.getByteBuffer(0, SOCKADDR_IN6_BYTES);
-            group.order(ByteOrder.nativeOrder()).putShort(AF_INET6).put(new byte[6]);
+            group.order(ByteOrder.nativeOrder()).putShort(LibC.AF_INET6).put(new byte[6]);
             // The solicited-node group: ff02::1:ff00:0/104, and the last three bytes of the address.
             group.order(ByteOrder.BIG_ENDIAN).putLong(0xff02L << 48).putInt(1).put((byte) 0xff);
             group.put(address, 13, 3).order(ByteOrder.nativeOrder()).putInt(ip.interfaceIndex());
@@ -124,18 +122,18 @@ public final class AddressConflictDetector implements AutoCloseable {
         return contains(packet, 18, ip.mac())
                         && ByteBuffer.wrap(packet).getShort(6) == ARP_REPLY
                         && contains(packet, 14, ip.address().getAddress())
-                ? Arrays.copyOfRange(packet, 8, 8 + MAC_BYTES)
+                ? Arrays.copyOfRange(packet, 8, 8 + LibC.MAC_BYTES)
                 : null;
     }
 
     /** The link-layer address in a solicited advertisement of the address; null for any other packet. */
     private static byte @Nullable [] advertisedMac(byte[] packet, VirtualIp ip) {
-        return packet.length >= 26 + MAC_BYTES
-                        && packet[0] == AddressAnnouncer.NEIGHBOUR_ADVERTISEMENT
+        return packet.length >= 26 + LibC.MAC_BYTES
+                        && packet[0] == LibC.NEIGHBOUR_ADVERTISEMENT
                         && (packet[4] & SOLICITED_FLAG) != 0
                         && contains(packet, 8, ip.address().getAddress())
                         && contains(packet, 24, new byte[] {2, 1})
-                ? Arrays.copyOfRange(packet, 26, 26 + MAC_BYTES)
+                ? Arrays.copyOfRange(packet, 26, 26 + LibC.MAC_BYTES)
                 : null;
     }
 

@@ -38,9 +38,6 @@ public final class ConnectionReset implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ConnectionReset.class);
 
     private static final int CAP_NET_ADMIN = 12;
-    private static final int AF_NETLINK = 16;
-    private static final int AF_INET = 2;
-    private static final int AF_INET6 = 10;
     private static final int NETLINK_SOCK_DIAG = 4;
     private static final short SOCK_DIAG_BY_FAMILY = 20;
     private static final short SOCK_DESTROY = 21;
@@ -142,7 +139,7 @@ public final class ConnectionReset implements AutoCloseable {
 
     private synchronized @Nullable Problem probeSupport() {
         try {
-            fd = LibC.socket(AF_NETLINK, LibC.SOCK_RAW | LibC.SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+            fd = LibC.socket(LibC.AF_NETLINK, LibC.SOCK_RAW | LibC.SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
             pollFd.setInt(0, fd);
             pollFd.setShort(4, (short) LibC.POLLIN);
             // Destroy a socket that cannot exist: ENOENT means that the kernel has the operation. The kernel checks the
@@ -150,7 +147,7 @@ public final class ConnectionReset implements AutoCloseable {
             Arrays.fill(id, (byte) 0);
             id[0] = 0;
             id[1] = 1;
-            writeRequest(0, SOCK_DESTROY, (short) (NLM_F_REQUEST | NLM_F_ACK), AF_INET, 0, id, 0);
+            writeRequest(0, SOCK_DESTROY, (short) (NLM_F_REQUEST | NLM_F_ACK), LibC.AF_INET, 0, id, 0);
             LibC.send(fd, out, REQUEST_BYTES, 0);
             int error = firstError();
             if (error == LibC.EPERM || error == LibC.EACCES || !ProcessTable.hasCapability(CAP_NET_ADMIN)) {
@@ -200,8 +197,8 @@ public final class ConnectionReset implements AutoCloseable {
             outgoingInodes = inodes;
             foundCount = 0;
             discardResponses();
-            find(AF_INET, OPEN_STATES | 1 << SYN_SENT_STATE, 0, port);
-            find(AF_INET6, OPEN_STATES | 1 << SYN_SENT_STATE, 0, port);
+            find(LibC.AF_INET, OPEN_STATES | 1 << SYN_SENT_STATE, 0, port);
+            find(LibC.AF_INET6, OPEN_STATES | 1 << SYN_SENT_STATE, 0, port);
             return destroyFound();
         } catch (LastErrorException | IOException e) {
             return -1;
@@ -278,8 +275,8 @@ public final class ConnectionReset implements AutoCloseable {
         try {
             foundCount = 0;
             discardResponses();
-            dump(AF_INET, OPEN_STATES, 0, 0, collector);
-            dump(AF_INET6, OPEN_STATES, 0, 0, collector);
+            dump(LibC.AF_INET, OPEN_STATES, 0, 0, collector);
+            dump(LibC.AF_INET6, OPEN_STATES, 0, 0, collector);
             destroyFound();
         } catch (LastErrorException e) {
             LOG.warn("cannot reset {}: {}", subject, LibC.describe(e));
@@ -298,12 +295,12 @@ public final class ConnectionReset implements AutoCloseable {
         IntConsumer collector = offset -> {
             byte family = inBytes.get(offset);
             inBytes.get(offset + 4, id);
-            covering.add(isWildcard(family) && (family == AF_INET ? !ipv6 : (ipv6 || !isIpv6Only(offset))));
+            covering.add(isWildcard(family) && (family == LibC.AF_INET ? !ipv6 : (ipv6 || !isIpv6Only(offset))));
         };
         try {
             discardResponses();
-            dump(AF_INET, 1 << LISTEN_STATE, port, 0, collector);
-            dump(AF_INET6, 1 << LISTEN_STATE, port, 0, collector);
+            dump(LibC.AF_INET, 1 << LISTEN_STATE, port, 0, collector);
+            dump(LibC.AF_INET6, 1 << LISTEN_STATE, port, 0, collector);
         } catch (LastErrorException e) {
             LOG.warn("cannot list the listeners on port {}: {}", port, LibC.describe(e));
             return false;
@@ -331,8 +328,8 @@ public final class ConnectionReset implements AutoCloseable {
         };
         try {
             discardResponses();
-            dump(AF_INET, 1 << ESTABLISHED_STATE, port, 0, collector);
-            dump(AF_INET6, 1 << ESTABLISHED_STATE, port, 0, collector);
+            dump(LibC.AF_INET, 1 << ESTABLISHED_STATE, port, 0, collector);
+            dump(LibC.AF_INET6, 1 << ESTABLISHED_STATE, port, 0, collector);
         } catch (LastErrorException e) {
             LOG.warn("cannot list the connections on port {}: {}", port, LibC.describe(e));
             return Set.of();
@@ -361,8 +358,8 @@ public final class ConnectionReset implements AutoCloseable {
         };
         try {
             discardResponses();
-            dump(AF_INET, 1 << LISTEN_STATE | 1 << ESTABLISHED_STATE, port, 0, collector);
-            dump(AF_INET6, 1 << LISTEN_STATE | 1 << ESTABLISHED_STATE, port, 0, collector);
+            dump(LibC.AF_INET, 1 << LISTEN_STATE | 1 << ESTABLISHED_STATE, port, 0, collector);
+            dump(LibC.AF_INET6, 1 << LISTEN_STATE | 1 << ESTABLISHED_STATE, port, 0, collector);
         } catch (LastErrorException e) {
             LOG.warn("cannot list the connections on port {}: {}", port, LibC.describe(e));
             return -1;
@@ -388,8 +385,8 @@ public final class ConnectionReset implements AutoCloseable {
         };
         try {
             discardResponses();
-            dump(AF_INET, 1 << ESTABLISHED_STATE, port, 0, true, collector);
-            dump(AF_INET6, 1 << ESTABLISHED_STATE, port, 0, true, collector);
+            dump(LibC.AF_INET, 1 << ESTABLISHED_STATE, port, 0, true, collector);
+            dump(LibC.AF_INET6, 1 << ESTABLISHED_STATE, port, 0, true, collector);
         } catch (LastErrorException e) {
             LOG.warn("cannot list the connections on port {}: {}", port, LibC.describe(e));
             return Map.of();
@@ -519,15 +516,15 @@ public final class ConnectionReset implements AutoCloseable {
         discardResponses();
         // The kernel dumps listeners first, so a wildcard listener is known before its connections are matched.
         if (clientPort == 0) {
-            find(AF_INET, OPEN_STATES | 1 << LISTEN_STATE, port, 0);
+            find(LibC.AF_INET, OPEN_STATES | 1 << LISTEN_STATE, port, 0);
         } else {
             // It omits them from a dump with a remote port.
-            find(AF_INET, 1 << LISTEN_STATE, port, 0);
-            find(AF_INET, OPEN_STATES, port, clientPort);
+            find(LibC.AF_INET, 1 << LISTEN_STATE, port, 0);
+            find(LibC.AF_INET, OPEN_STATES, port, clientPort);
         }
-        find(AF_INET6, 1 << LISTEN_STATE, port, 0);
+        find(LibC.AF_INET6, 1 << LISTEN_STATE, port, 0);
         if (hasIpv6Listener) {
-            find(AF_INET6, OPEN_STATES, port, clientPort);
+            find(LibC.AF_INET6, OPEN_STATES, port, clientPort);
         }
     }
 
@@ -587,7 +584,7 @@ public final class ConnectionReset implements AutoCloseable {
         if (foundPort != port || !belongsToServer(family, state)) {
             return;
         }
-        if (state == LISTEN_STATE && family == AF_INET6) {
+        if (state == LISTEN_STATE && family == LibC.AF_INET6) {
             hasIpv6Listener = true;
         }
         if (state == LISTEN_STATE && !includeListeners) {
@@ -612,7 +609,7 @@ public final class ConnectionReset implements AutoCloseable {
 
     /** Copies an address from {@link #id}, in its IPv6 form. */
     private void readAddress(byte family, int idOffset, byte[] address) {
-        if (family == AF_INET) {
+        if (family == LibC.AF_INET) {
             Arrays.fill(address, (byte) 0);
             address[10] = (byte) 0xff;
             address[11] = (byte) 0xff;
@@ -632,17 +629,17 @@ public final class ConnectionReset implements AutoCloseable {
         // A wildcard listener on this port excludes any other listener on the server's address, so every local address
         // is the server's.
         if (state == LISTEN_STATE && isWildcard(family)) {
-            if (family == AF_INET) {
+            if (family == LibC.AF_INET) {
                 wildcardIpv4 = true;
             } else {
                 wildcardIpv6 = true;
             }
         }
-        return family == AF_INET ? wildcardIpv4 : wildcardIpv6;
+        return family == LibC.AF_INET ? wildcardIpv4 : wildcardIpv6;
     }
 
     private boolean isWildcard(byte family) {
-        int last = family == AF_INET ? 8 : 20;
+        int last = family == LibC.AF_INET ? 8 : 20;
         for (int i = 4; i < last; i++) {
             if (id[i] != 0) {
                 return false;

@@ -17,7 +17,6 @@ import org.jspecify.annotations.Nullable;
  * {@link #unavailable} reports why. Confined to one thread.
  */
 final class ExitEvents implements AutoCloseable {
-    private static final int AF_NETLINK = 16;
     private static final int NETLINK_CONNECTOR = 11;
     private static final int CN_IDX_PROC = 1;
     private static final int CN_VAL_PROC = 1;
@@ -72,14 +71,14 @@ final class ExitEvents implements AutoCloseable {
     }
 
     private @Nullable String subscribe() {
-        fd = LibC.socket(AF_NETLINK, LibC.SOCK_DGRAM | LibC.SOCK_CLOEXEC, NETLINK_CONNECTOR);
+        fd = LibC.socket(LibC.AF_NETLINK, LibC.SOCK_DGRAM | LibC.SOCK_CLOEXEC, NETLINK_CONNECTOR);
         pollFd.setInt(0, fd);
         pollFd.setShort(4, (short) LibC.POLLIN);
         // Attach the filter before subscribing, so that no other process's event is ever queued.
         watch(LibC.getpid());
         try (Memory address = new Memory(12)) {
             address.clear();
-            address.setShort(0, (short) AF_NETLINK);
+            address.setShort(0, LibC.AF_NETLINK);
             address.setInt(8, CN_IDX_PROC);
             LibC.bind(fd, address, 12);
         }

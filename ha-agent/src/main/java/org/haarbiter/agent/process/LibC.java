@@ -17,6 +17,17 @@ final class LibC {
     static final int ECONNREFUSED = 111;
     static final int EOPNOTSUPP = 95;
 
+    static final short AF_INET = 2;
+    static final short AF_INET6 = 10;
+    static final short AF_NETLINK = 16;
+    static final short AF_PACKET = 17;
+    static final short ETH_P_IP = 0x0800;
+    static final short ETH_P_ARP = 0x0806;
+    static final short ETH_P_IPV6 = (short) 0x86dd;
+    static final byte ICMPV6 = 58;
+    static final byte NEIGHBOUR_ADVERTISEMENT = (byte) 136;
+    static final int MAC_BYTES = 6;
+
     static final int POLLIN = 0x1;
     static final int POLLOUT = 0x4;
     static final int SIGKILL = 9;

@@ -48,7 +48,6 @@ import java.util.stream.Stream;
  * Thread-safe.
  */
 public final class ReplyGate implements Closeable {
-    private static final int AF_NETLINK = 16;
     private static final int NETLINK_NETFILTER = 12;
     private static final int BUFFER_BYTES = 8192;
     private static final int HEADER_BYTES = 16;
@@ -177,7 +176,7 @@ public final class ReplyGate implements Closeable {
     private static int request(byte[] messages) {
         int fd = -1;
         try (Memory memory = new Memory(Math.max(BUFFER_BYTES, messages.length))) {
-            fd = LibC.socket(AF_NETLINK, LibC.SOCK_RAW | LibC.SOCK_CLOEXEC, NETLINK_NETFILTER);
+            fd = LibC.socket(LibC.AF_NETLINK, LibC.SOCK_RAW | LibC.SOCK_CLOEXEC, NETLINK_NETFILTER);
             memory.write(0, messages, 0, messages.length);
             LibC.send(fd, memory, messages.length, 0);
             // The kernel has processed the messages before send returns, and does not respond to a successful change.

@@ -22,9 +22,6 @@ import java.util.List;
  * network. Immutable.
  */
 public final class VirtualIp {
-    private static final int AF_INET = 2;
-    private static final int AF_INET6 = 10;
-    private static final int AF_NETLINK = 16;
     private static final int NETLINK_ROUTE = 0;
     private static final short RTM_NEWADDR = 20;
     private static final short RTM_DELADDR = 21;
@@ -39,7 +36,6 @@ public final class VirtualIp {
 
     private static final int HEADER_BYTES = 16;
     private static final int BUFFER_BYTES = 256;
-    private static final int MAC_BYTES = 6;
     private static final int ENODEV = 19;
     private static final int EADDRNOTAVAIL = 99;
 
@@ -95,7 +91,7 @@ public final class VirtualIp {
                 if (address.equals(own.getBroadcast()) || isSubnetBroadcast(address, own.getAddress(), hostBits)) {
                     throw new IOException("the virtual IP " + text + " is the broadcast address of " + subnet);
                 }
-                if (mac != null && mac.length == MAC_BYTES) {
+                if (mac != null && mac.length == LibC.MAC_BYTES) {
                     subnets.add(subnet);
                     if (found == null && inSameSubnet(address, own.getAddress(), hostBits)) {
                         found = new VirtualIp(address, device, mac);
@@ -199,7 +195,7 @@ public final class VirtualIp {
             message.putInt(0).putShort(type);
             message.putShort((short) (NLM_F_REQUEST_ACK | (type == RTM_NEWADDR ? NLM_F_CREATE_REPLACE : 0)));
             message.putInt(1).putInt(0);
-            message.put((byte) (ipv6 ? AF_INET6 : AF_INET)).put((byte) (8 * bytes.length));
+            message.put((byte) (ipv6 ? LibC.AF_INET6 : LibC.AF_INET)).put((byte) (8 * bytes.length));
             message.put(ipv6 ? IFA_F_NODAD : 0).put((byte) 0).putInt(index);
             message.putShort((short) (4 + bytes.length)).putShort(IFA_LOCAL).put(bytes);
             message.putShort((short) (4 + bytes.length)).putShort(IFA_ADDRESS).put(bytes);
@@ -211,7 +207,7 @@ public final class VirtualIp {
                         .putLong(0);
             }
             message.putInt(0, message.position());
-            int fd = LibC.socket(AF_NETLINK, LibC.SOCK_RAW | LibC.SOCK_CLOEXEC, NETLINK_ROUTE);
+            int fd = LibC.socket(LibC.AF_NETLINK, LibC.SOCK_RAW | LibC.SOCK_CLOEXEC, NETLINK_ROUTE);
             try {
                 LibC.send(fd, memory, message.position(), 0);
                 // The kernel has queued its acknowledgement before send returns.
