@@ -31,7 +31,7 @@ final class VirtualIpConflictMonitor implements AutoCloseable {
 
     /** @param leaseMillis how long a former primary may keep the addresses */
     VirtualIpConflictMonitor(List<VirtualIp> ips, int leaseMillis) {
-        detectors = ips.stream().map(AddressConflictDetector::new).toList();
+        detectors = ips.stream().map(ip -> new AddressConflictDetector()).toList();
         firstDelayNanos = TimeUnit.MILLISECONDS.toNanos(leaseMillis) + PROBE_INTERVAL_NANOS;
     }
 

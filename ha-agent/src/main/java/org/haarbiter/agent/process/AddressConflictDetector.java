@@ -9,8 +9,10 @@ import java.nio.ByteOrder;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,22 +33,17 @@ public final class AddressConflictDetector implements AutoCloseable {
     /** More than a socket's default buffer holds. */
     private static final int MAX_READS = 4_096;
 
-    private final boolean ipv6;
+    /** Opened by the first {@link #probe}, for the family of its address. A detector therefore serves one address. */
     private int fd = -1;
-
-    /** Creates a detector for one address. Its socket is opened by the first {@link #probe}. */
-    public AddressConflictDetector(VirtualIp ip) {
-        ipv6 = ip.address() instanceof Inet6Address;
-    }
 
     /** Discards earlier responses, and sends a probe. */
     public void probe(VirtualIp ip) throws IOException {
         try {
             if (fd < 0) {
-                open();
+                open(ip);
             }
-            otherHolder(ip);
-            if (ipv6) {
+            receive();
+            if (isIpv6(ip)) {
                 solicit(ip);
             } else {
                 AddressAnnouncer.sendArp(fd, ip, new byte[4]);
@@ -59,28 +56,43 @@ public final class AddressConflictDetector implements AutoCloseable {
 
     /** The MAC address of another host that has responded since the last call or probe; null if none has. */
     public @Nullable String otherHolder(VirtualIp ip) throws IOException {
-        String holder = null;
-        try (Memory buffer = new Memory(PACKET_BYTES)) {
-            for (int i = 0; fd >= 0 && i < MAX_READS; i++) {
-                byte[] packet = buffer.getByteArray(0, (int) LibC.recv(fd, buffer, PACKET_BYTES, 0));
-                byte[] mac = ipv6 ? advertisedMac(packet, ip) : repliedMac(packet, ip);
+        try {
+            for (byte[] packet : receive()) {
+                byte[] mac = isIpv6(ip) ? advertisedMac(packet, ip) : repliedMac(packet, ip);
                 // Another interface of this host in the same subnet responds to ARP too.
                 String text = mac == null ? null : HexFormat.ofDelimiter(":").formatHex(mac);
-                if (holder == null && text != null && !isLocal(text)) {
-                    holder = text;
+                if (text != null && !isLocal(text)) {
+                    return text;
                 }
+            }
+            return null;
+        } catch (LastErrorException e) {
+            throw new IOException("cannot read the responses for " + ip + ": " + LibC.describe(e), e);
+        }
+    }
+
+    /** Removes the queued packets from the socket, and returns them. */
+    private List<byte[]> receive() {
+        List<byte[]> packets = new ArrayList<>();
+        try (Memory buffer = new Memory(PACKET_BYTES)) {
+            while (fd >= 0 && packets.size() < MAX_READS) {
+                packets.add(buffer.getByteArray(0, (int) LibC.recv(fd, buffer, PACKET_BYTES, 0)));
             }
         } catch (LastErrorException e) {
             if (e.getErrorCode() != LibC.EAGAIN) {
-                throw new IOException("cannot read the responses for " + ip + ": " + LibC.describe(e), e);
+                throw e;
             }
         }
-        return holder;
+        return packets;
     }
 
-    private void open() {
+    private static boolean isIpv6(VirtualIp ip) {
+        return ip.address() instanceof Inet6Address;
+    }
+
+    private void open(VirtualIp ip) {
         int flags = LibC.SOCK_CLOEXEC | LibC.SOCK_NONBLOCK;
-        if (ipv6) {
+        if (isIpv6(ip)) {
             fd = LibC.socket(LibC.AF_INET6, LibC.SOCK_RAW | flags, LibC.ICMPV6);
             // Receivers ignore any hop limit but 255.
             setOption(IPV6_MULTICAST_HOPS, 255);
