@@ -21,6 +21,19 @@ final class DataCompleteness {
      */
     private static final long OWN_RESTART_NANOS = 60_000_000_000L;
 
+    /** What the relay log that survived a restart shows about this process's data. */
+    private enum RelayLogEvidence {
+        /** The restart may have lost received data. */
+        NONE,
+        /** The server reported that its restart lost no received data, and it has only been a replica since. */
+        INTACT,
+        /**
+         * The server has had a role other than replica, so its own earlier writes may be missing, or its data has been
+         * proved complete since the restart. Lasts until the next restart.
+         */
+        IRRELEVANT
+    }
+
     private final EngineCapabilities capabilities;
     private final String completeInstance;
     /**
@@ -42,14 +55,8 @@ final class DataCompleteness {
      * log, which may still complete the data. It then resets that log, so the next process cannot reveal a loss.
      */
     private boolean followedIncomplete;
-    /** True if the server reported that its restart lost no received data, and it has only been a replica since. */
-    private boolean relayLogIntact;
 
-    /**
-     * True if an intact relay log says nothing about this process's data: the server has had a role other than replica,
-     * so its own earlier writes may be missing, or its data has been proved complete since the restart.
-     */
-    private boolean ignoresRelayLog;
+    private RelayLogEvidence relayLogEvidence = RelayLogEvidence.NONE;
 
     /**
      * The received position when the relay log came into doubt; empty once that is applied. A server does not fetch
@@ -220,11 +227,10 @@ final class DataCompleteness {
         awaitingFirstResponse = true;
         mustCatchUp |= followedIncomplete || !missingPosition.isEmpty();
         missingPosition = "";
-        relayLogIntact = false;
+        relayLogEvidence = RelayLogEvidence.NONE;
         barrierReached = false;
         firstBarrier = null;
         lostSinceRestart = false;
-        ignoresRelayLog = false;
     }
 
     /**
@@ -263,8 +269,7 @@ final class DataCompleteness {
     private void onProvedComplete() {
         complete = true;
         missingPosition = "";
-        relayLogIntact = false;
-        ignoresRelayLog = true;
+        relayLogEvidence = RelayLogEvidence.IRRELEVANT;
     }
 
     /** Records that the masters do not know this member yet. They may adopt it before the next probe. */
@@ -320,7 +325,7 @@ final class DataCompleteness {
             confirmStart(current, goal);
             startConfirmed |= atBarrier;
             updateCaughtUp(current, goal);
-            updateRelayLogIntact(current, goal);
+            updateRelayLogEvidence(current, goal);
             barrierReached |= atBarrier && canApply(current);
         }
         if (barrierReached && unverifiedPosition.isEmpty() && canApply(current)) {
@@ -414,16 +419,19 @@ final class DataCompleteness {
     /**
      * Detects whether a restarted replica has recovered all data it had received, and thus all it ever acknowledged.
      */
-    private void updateRelayLogIntact(Observation current, Goal goal) {
-        if (capabilities.historySurvivesRestart() || capabilities.protocol().resyncsAutomatically()) {
+    private void updateRelayLogEvidence(Observation current, Goal goal) {
+        if (capabilities.historySurvivesRestart()
+                || capabilities.protocol().resyncsAutomatically()
+                || relayLogEvidence == RelayLogEvidence.IRRELEVANT) {
             return;
         }
-        ignoresRelayLog |= goal.role() != TargetRole.REPLICA && goal.role() != TargetRole.SEALED;
-        boolean intact = current.data().lostMillis() == 0 && !ignoresRelayLog && !mustCatchUp;
-        if (intact != relayLogIntact) {
+        boolean replica = goal.role() == TargetRole.REPLICA || goal.role() == TargetRole.SEALED;
+        boolean intact = replica && current.data().lostMillis() == 0 && !mustCatchUp;
+        if (intact != (relayLogEvidence == RelayLogEvidence.INTACT)) {
             complete = intact;
-            relayLogIntact = intact;
         }
+        relayLogEvidence =
+                intact ? RelayLogEvidence.INTACT : replica ? RelayLogEvidence.NONE : RelayLogEvidence.IRRELEVANT;
     }
 
     private boolean covers(String position, String other) {

@@ -1124,7 +1124,7 @@ final class MutantCatalog {
             scenarioMutant(
                     "a restarted MariaDB replica has an incomplete history after a promotion or a fence",
                     agent("DataCompleteness"),
-                    "relayLogIntact = false;\n        ignoresRelayLog = true;",
+                    "relayLogEvidence = RelayLogEvidence.IRRELEVANT;",
                     ""),
             scenarioMutant(
                     "a replica with a full disk stays a sync replica",
