@@ -22,9 +22,10 @@ final class RedisConfigInstaller implements ConfigInstaller {
     private static final String END = "# END HA Arbiter\n";
     private static final Pattern BLOCK = Pattern.compile("(?ms)^" + BEGIN + ".*?^" + END);
     private static final int MAX_FILE_BYTES = 16 << 20;
-    private static final Pattern ALLOWED = Pattern.compile("replicaof (no one|[\\w.:-]{1,255} \\d{1,5})"
-            + "|replica-(read-only|serve-stale-data|ignore-maxmemory|ignore-disk-write-errors) (yes|no)"
-            + "|(repl-backlog-ttl|repl-backlog-size|repl-ping-replica-period|min-replicas-max-lag) \\d{1,9}");
+    private static final Pattern ALLOWED = Pattern.compile(
+            "replicaof (no one|[\\w.:-]{1,255} \\d{1,5})"
+                    + "|replica-(read-only|serve-stale-data|ignore-maxmemory|ignore-disk-write-errors) (yes|no)"
+                    + "|(repl-(backlog-ttl|backlog-size|diskless-sync-delay|ping-replica-period)|min-replicas-max-lag) \\d{1,9}");
 
     private final Path file;
 

@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class RedisConfigInstallerTest {
     private static final String ORIGINAL = "# café\nport 6379\nuser ha_agent2 on\n";
-    private static final List<String> FENCED = List.of("replicaof 127.0.0.1 1", "repl-backlog-ttl 0");
+    private static final List<String> FENCED = List.of("replicaof 127.0.0.1 1", "repl-diskless-sync-delay 0");
 
     @TempDir
     Path directory;

@@ -26,8 +26,14 @@ final class RedisAdoptionPlan {
      * @param expected describes the accepted values
      * @param desired replaces a value that is not accepted, in the format of {@code CONFIG GET}
      * @param hazard what happens with such a value
+     * @param enforced false if an operator may choose another value after the adoption, without a warning
      */
-    private record Requirement(String name, Predicate<String> accepts, String expected, String desired, String hazard) {
+    private record Requirement(
+            String name, Predicate<String> accepts, String expected, String desired, String hazard, boolean enforced) {
+        Requirement(String name, Predicate<String> accepts, String expected, String desired, String hazard) {
+            this(name, accepts, expected, desired, hazard, true);
+        }
+
         static Requirement exactly(String name, String value, String hazard) {
             return new Requirement(name, value::equals, value, value, hazard);
         }
@@ -51,6 +57,13 @@ final class RedisAdoptionPlan {
                     "at least " + MIN_BACKLOG_BYTES,
                     Long.toString(MIN_BACKLOG_BYTES),
                     "A replica that misses more than that many bytes needs a full resync."),
+            new Requirement(
+                    "repl-diskless-sync-delay",
+                    "0"::equals,
+                    "0",
+                    "0",
+                    "A full resync begins only after that many seconds, in which the replica protects no write.",
+                    false),
             new Requirement(
                     "repl-ping-replica-period",
                     value -> value.equals("1") || Long.parseLong(value) == LiveSettings.NO_PINGS,
@@ -87,7 +100,8 @@ final class RedisAdoptionPlan {
 
     /** A warning for each unsafe setting. */
     List<Problem> problems() {
-        return unmet().map(each -> Problem.warning(
+        return unmet().filter(Requirement::enforced)
+                .map(each -> Problem.warning(
                         ProblemCode.UNSAFE_SERVER_SETTING,
                         each.name() + " is " + value(each.name()) + " (must be " + each.expected() + "). "
                                 + each.hazard(),

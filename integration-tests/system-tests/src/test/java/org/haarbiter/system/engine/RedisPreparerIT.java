@@ -158,6 +158,8 @@ class RedisPreparerIT {
                 "60",
                 "repl-backlog-size",
                 "1mb",
+                "repl-diskless-sync-delay",
+                "7",
                 "repl-ping-replica-period",
                 "3",
                 "min-replicas-max-lag",
@@ -179,7 +181,9 @@ class RedisPreparerIT {
         assertThat(settings(server)).isEqualTo(original);
 
         apply(preparer, ADOPTION);
-        assertThat(Files.readAllLines(included())).contains("replicaof 127.0.0.1 1", "repl-backlog-ttl 0");
+        assertThat(Files.readAllLines(included()))
+                .contains("replicaof 127.0.0.1 1", "repl-backlog-ttl 0", "repl-diskless-sync-delay 0");
+        assertThat(server.configGet("repl-diskless-sync-delay")).isEqualTo("0");
         try (Jedis client = server.connect(TestAccount.APPLICATION)) {
             assertThat(client.set("key", "value")).isEqualTo("OK");
         }

@@ -35,7 +35,6 @@ public final class RedisServer extends ChildServer {
     public static final String DEFAULT_USER_ACL = "user default off ~* &* +@all";
 
     private static final String COMPACT_SETTINGS = """
-            repl-diskless-sync-delay 0
             repl-timeout 5
             repl-backlog-size 64mb
             min-replicas-max-lag 2
@@ -61,7 +60,7 @@ public final class RedisServer extends ChildServer {
         StringBuilder text = new StringBuilder("daemonize no\nprotected-mode no\n");
         boolean clustered = spec().settings().contains("cluster-enabled yes");
         if (spec().base() != BaseSettings.STOCK) {
-            text.append("repl-ping-replica-period 1\nrepl-backlog-ttl 0\n");
+            text.append("repl-ping-replica-period 1\nrepl-backlog-ttl 0\nrepl-diskless-sync-delay 0\n");
             text.append(spec().base() == BaseSettings.COMPACT ? COMPACT_SETTINGS : "repl-backlog-size 16mb\n");
             text.append(clustered ? "" : "replicaof 127.0.0.1 1\n");
         }
