@@ -102,6 +102,8 @@ public enum ProblemCode {
     REDIS_SNAPSHOT_FAILING,
     REDIS_REPLICA_DIVERGED,
     REDIS_WRITES_PAUSED,
+    REDIS_BUFFER_TOO_SMALL,
+    REDIS_RESYNC_LOOP,
 
     // Redis Cluster
     REDIS_CLUSTER_DOWN,
@@ -268,6 +270,7 @@ public enum ProblemCode {
                     SERVER_REJECTS_CLIENTS,
                     SERVER_STATE_UNKNOWN,
                     DISK_FULL,
+                    REDIS_RESYNC_LOOP,
                     REPLICATION_ERROR,
                     APPLIER_ERROR,
                     REPLICATION_RECEIVER_STOPPED,

@@ -531,13 +531,22 @@ final class MemberProblemFinder {
                 remedy);
     }
 
+    private static boolean hasProblem(@Nullable ReceivedReport lastReport, ProblemCode code) {
+        return lastReport != null
+                && lastReport.report().problems().stream().anyMatch(problem -> problem.code() == code);
+    }
+
     private void findReplicaProblems(Group adoptedGroup, ReceivedReport lastReport, List<Problem> found) {
         MemberReport report = lastReport.report();
         String primary = adoptedGroup.primary();
         String address = adoptedGroup.primaryMember().address().toString();
         String source = report.source() == null ? "none" : report.source().toString();
-        // The agent's problem names the cause; advice to check the network or the applier would mislead.
-        boolean diskFull = report.problems().stream().anyMatch(problem -> problem.code() == ProblemCode.DISK_FULL);
+        // An agent's problem names the cause; advice to check the network or the applier would mislead.
+        String knownCause = hasProblem(lastReport, ProblemCode.DISK_FULL)
+                ? DISK_FULL_REMEDY
+                : hasProblem(reports.get(primary), ProblemCode.REDIS_RESYNC_LOOP)
+                        ? "Raise client-output-buffer-limit: see REDIS_RESYNC_LOOP of " + primary + "."
+                        : null;
         if (!source.equals(address)) {
             found.add(Problem.warning(
                     ProblemCode.WRONG_REPLICATION_SOURCE,
@@ -550,8 +559,8 @@ final class MemberProblemFinder {
             found.add(Problem.warning(
                     ProblemCode.REPLICATION_RECEIVER_STOPPED,
                     "The replica receives nothing from " + primary + ".",
-                    diskFull
-                            ? DISK_FULL_REMEDY
+                    knownCause != null
+                            ? knownCause
                             : "Check its replication status for network, account or purged-log errors."
                                     + (adoptedGroup.protocol().gtidBased()
                                             ? " If there is none and no backup is running, run: START REPLICA"
@@ -567,8 +576,8 @@ final class MemberProblemFinder {
             found.add(Problem.warning(
                     ProblemCode.REPLICATION_APPLIER_STOPPED,
                     "The replica does not apply what it has received.",
-                    diskFull
-                            ? DISK_FULL_REMEDY
+                    knownCause != null
+                            ? knownCause
                             : adoptedGroup.protocol().gtidBased()
                                     ? "Check its replication status for an error. If there is none and no backup is running, run: START REPLICA SQL_THREAD"
                                     : "Check its replication status for the error."));

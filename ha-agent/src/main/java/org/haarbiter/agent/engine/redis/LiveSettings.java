@@ -33,7 +33,9 @@ record LiveSettings(
         "stop-writes-on-bgsave-error",
         "save",
         "appendfsync",
-        "no-appendfsync-on-rewrite"
+        "no-appendfsync-on-rewrite",
+        ReplicationBuffers.BACKLOG,
+        ReplicationBuffers.OUTPUT_LIMIT
     };
 
     /**

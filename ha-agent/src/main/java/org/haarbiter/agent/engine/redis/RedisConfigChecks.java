@@ -34,7 +34,7 @@ final class RedisConfigChecks {
      * A list of output buffer limits, of which only the first, for normal clients, is compared. Operators raise the
      * replica limit on a single server for a full resync.
      */
-    private static final String OUTPUT_LIMIT = "client-output-buffer-limit";
+    private static final String OUTPUT_LIMIT = ReplicationBuffers.OUTPUT_LIMIT;
 
     private static final String[] CONFIG_GET = Stream.of(
                     List.of("CONFIG", "GET"),

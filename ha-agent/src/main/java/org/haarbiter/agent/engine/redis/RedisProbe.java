@@ -44,6 +44,8 @@ final class RedisProbe extends RedisServerProbe {
     /** The failed replicated commands of the attached process. */
     private volatile ReplicationErrorCounter replicationErrors = new ReplicationErrorCounter();
 
+    private volatile ReplicationBufferCheck bufferCheck = new ReplicationBufferCheck();
+
     private volatile boolean replicaMayBePaused;
 
     private volatile @Nullable LiveSettings lastSettings;
@@ -97,6 +99,7 @@ final class RedisProbe extends RedisServerProbe {
         lastSettings = null;
         rejectedConnections.reset();
         replicationErrors = new ReplicationErrorCounter();
+        bufferCheck = new ReplicationBufferCheck();
         housekeeper.reset();
     }
 
@@ -152,6 +155,7 @@ final class RedisProbe extends RedisServerProbe {
         if (onProbeThread) {
             lastContact().update(info, System.nanoTime());
             replicationErrors.update(info);
+            bufferCheck.update(info, System.nanoTime());
             housekeeper.trackResync(info);
             rejectedConnections.update(info.clients().rejected());
         }
@@ -175,6 +179,10 @@ final class RedisProbe extends RedisServerProbe {
                     "The replication link to " + sourceNames.nameOf(info.source()) + " has been down for "
                             + info.link().downSeconds() + " s.",
                     "Read the cause in the server's log."));
+        }
+        ReplicationBuffers buffers = ReplicationBuffers.of(LiveSettings.toMap(configReply));
+        if (buffers != null) {
+            problems.addAll(bufferCheck.problems(info, buffers));
         }
         boolean snapshotFailing = !info.primary() && stopsOnFailedSnapshot(info, config);
         long failedCommands = replicationErrors.unresolved(info);

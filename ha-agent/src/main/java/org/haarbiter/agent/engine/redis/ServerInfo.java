@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param link the replica's connection to its source
  * @param history the server's replication IDs and offsets
  * @param replicas the attached replicas in state {@code online}
+ * @param feeds what the server sends to all its replicas
  * @param memory the keys and their memory use
  * @param clients the server's connections
  * @param persistence the snapshot and the append-only file
@@ -30,6 +31,7 @@ record ServerInfo(
         SourceLink link,
         History history,
         List<Replica> replicas,
+        Feeds feeds,
         Memory memory,
         Clients clients,
         Persistence persistence) {
@@ -80,6 +82,15 @@ record ServerInfo(
      * @param previousOffset the server's offset under that ID
      */
     record History(long offset, String id, String previousId, long previousOffset) {}
+
+    /**
+     * What the server sends to its replicas.
+     *
+     * @param fullResyncs the full resyncs that replicas have begun since the server's start
+     * @param ackedOffsets the offset that each attached replica has acknowledged, by its announced address; 0 until it
+     *     has loaded its full resync
+     */
+    record Feeds(long fullResyncs, Map<String, Long> ackedOffsets) {}
 
     /**
      * The keys and their memory use.
@@ -158,6 +169,7 @@ record ServerInfo(
         long keys = 0;
         long expiring = 0;
         List<Replica> replicas = new ArrayList<>();
+        Map<String, Long> ackedOffsets = new HashMap<>();
         for (String line : text.lines().toList()) {
             int colon = line.indexOf(':');
             if (colon <= 0 || line.charAt(0) == '#') {
@@ -170,9 +182,10 @@ record ServerInfo(
                 keys += Long.parseLong(field(value, "keys"));
                 expiring += Long.parseLong(field(value, "expires"));
             } else if (name.startsWith("slave") && REPLICA.matcher(name).matches()) {
+                String address = field(value, "ip") + ":" + field(value, "port");
+                ackedOffsets.merge(address, Long.parseLong(field(value, "offset")), Math::max);
                 if (field(value, "state").equals("online")) {
-                    replicas.add(new Replica(
-                            field(value, "ip") + ":" + field(value, "port"), Integer.parseInt(field(value, "lag"))));
+                    replicas.add(new Replica(address, Integer.parseInt(field(value, "lag"))));
                 }
             } else {
                 values.put(name, value);
@@ -225,6 +238,7 @@ record ServerInfo(
                         hasPrevious ? secondId : "",
                         hasPrevious ? f.number("second_repl_offset", 1) - 1 : 0),
                 List.copyOf(replicas),
+                new Feeds(f.number("sync_full", 0), ackedOffsets),
                 new Memory(
                         keys,
                         expiring,

@@ -64,8 +64,10 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.JedisClientConfig;
 import redis.clients.jedis.JedisSocketFactory;
 import redis.clients.jedis.Transaction;
+import redis.clients.jedis.args.ClientType;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.exceptions.JedisException;
+import redis.clients.jedis.params.ClientKillParams;
 import redis.clients.jedis.params.SetParams;
 
 /**
@@ -898,6 +900,37 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         } finally {
             assertThat(succeeds("umount", "--lazy", directory)).isTrue();
         }
+    }
+
+    @Test
+    void reportsFullResyncsThatOverflowTheOutputBuffer() throws Exception {
+        startNodes(2);
+        EngineNode<RedisServer> primary = nodes.get(0);
+        EngineNode<RedisServer> replica = nodes.get(1);
+        primary.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        primary.server.configSet("repl-backlog-size", "1mb");
+        primary.server.configSet("client-output-buffer-limit", "replica 4mb 0 0");
+        // A snapshot takes a second for each key, so the buffer overflows first.
+        primary.server.configSet("rdb-key-save-delay", "1000000");
+        try (Jedis root = primary.server.connect(TestAccount.ROOT)) {
+            for (int i = 0; i < 15; i++) {
+                root.set("key-" + i, "value");
+            }
+            primary.probe();
+            replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+            Observation looping = primary.await("a resync loop", obs -> {
+                root.set("large", "x".repeat(1 << 20));
+                return obs.hasProblem(ProblemCode.REDIS_RESYNC_LOOP);
+            });
+            assertThat(Files.readString(primary.server.errorLog())).contains("output buffer limits");
+            assertThat(looping.problems().toString())
+                    .contains(replica.server.address().toString(), "CONFIG SET client-output-buffer-limit \"replica ");
+
+            root.configSet("rdb-key-save-delay", "0");
+            root.clientKill(ClientKillParams.clientKillParams().type(ClientType.REPLICA));
+        }
+        replica.await("applying", Observation::applying);
+        primary.await("no resync loop", obs -> !obs.hasProblem(ProblemCode.REDIS_RESYNC_LOOP));
     }
 
     /** The matching position would allow a partial resync, which would keep any differences in the data. */
