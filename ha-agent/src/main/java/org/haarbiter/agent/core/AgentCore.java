@@ -203,7 +203,7 @@ public final class AgentCore {
                 observation, before != null && !before.instance().equals(observation.instance()), startNanos);
         if (observation.state().acceptsCommands()) {
             reconciler.onObservation(before, observation, goal, probes.respondedNanos(), effectiveNanos);
-            completeness.onObservation(before, observation, goal, heartbeats.isGoalForCurrentData());
+            completeness.onObservation(observation, goal, heartbeats.isGoalForCurrentData());
         }
     }
 

@@ -7,6 +7,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.goal.Goal;
 import org.haarbiter.common.model.goal.RoleGoal;
 import org.haarbiter.common.model.goal.TargetRole;
+import org.haarbiter.common.model.report.ReadEligibility;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,6 +21,9 @@ final class DataCompleteness {
      * and restore a snapshot. The last probe may be too old to reveal that restore.
      */
     private static final long OWN_RESTART_NANOS = 60_000_000_000L;
+
+    /** Precedes the marker of a process that has not {@link #caughtUp}. */
+    private static final String BEHIND = "behind ";
 
     /** What the relay log that survived a restart shows about this process's data. */
     private enum RelayLogEvidence {
@@ -36,6 +40,10 @@ final class DataCompleteness {
 
     private final EngineCapabilities capabilities;
     private final String completeInstance;
+
+    /** True if the previous agent saw {@link #completeInstance} catch up. */
+    private final boolean caughtUpBefore;
+
     /**
      * The last known {@link Observation#relayLogGeneration}. A new agent knows the one with which the data was last
      * complete.
@@ -117,6 +125,9 @@ final class DataCompleteness {
      */
     private boolean caughtUp;
 
+    /** True if this process has been the writable primary, and has not been rebuilt since. */
+    private boolean wasPrimary;
+
     /** The position that the server must apply to count as caught up; empty while unknown. */
     private String catchUpTarget = "";
 
@@ -130,7 +141,8 @@ final class DataCompleteness {
      */
     DataCompleteness(EngineCapabilities capabilities, long knownEpoch, String marker) {
         this.capabilities = capabilities;
-        String[] words = marker.split(" ", 2);
+        this.caughtUpBefore = !marker.startsWith(BEHIND);
+        String[] words = marker.substring(caughtUpBefore ? 0 : BEHIND.length()).split(" ", 2);
         this.completeInstance = words[0];
         this.relayLogGeneration = words.length > 1 ? words[1] : "";
         this.neverAdopted = knownEpoch == 0;
@@ -159,8 +171,15 @@ final class DataCompleteness {
         return keptAllAfterKill ? 0 : server.data().lostMillis();
     }
 
-    boolean caughtUp() {
-        return caughtUp;
+    /** See {@link ReadEligibility#hasItsData}. */
+    boolean hasItsData(Observation server) {
+        return ReadEligibility.hasItsData(
+                capabilities.protocol(), server.data().validity(), !startConfirmed(), server.replication());
+    }
+
+    /** True if the server has {@link #caughtUp}, or was the primary and has no successor to catch up with yet. */
+    boolean isCaughtUp(Goal goal) {
+        return caughtUp || (wasPrimary && goal.primaryPosition() == null);
     }
 
     /** The marker to persist for this member's next agent; empty to leave the stored marker unchanged. */
@@ -168,7 +187,7 @@ final class DataCompleteness {
         return mustCatchUp || followedIncomplete || !missingPosition.isEmpty()
                 ? AgentCore.LOST
                 : complete && startConfirmed() && !awaitingFirstResponse && server != null
-                        ? (server.instance() + " " + relayLogGeneration).strip()
+                        ? (caughtUp ? "" : BEHIND) + (server.instance() + " " + relayLogGeneration).strip()
                         : "";
     }
 
@@ -221,8 +240,7 @@ final class DataCompleteness {
         killedPrimary = nowNanos <= ownRestartEndNanos ? killedPrimary : null;
         startConfirmed = false;
         keptAllAfterKill = false;
-        caughtUp = false;
-        catchUpTarget = "";
+        resetCatchUp();
         complete &= capabilities.historySurvivesRestart();
         awaitingFirstResponse = true;
         mustCatchUp |= followedIncomplete || !missingPosition.isEmpty();
@@ -295,7 +313,7 @@ final class DataCompleteness {
      * @param goalIsCurrent false if the goal predates a restart or a loss, before which the server may have
      *     acknowledged more
      */
-    void onObservation(@Nullable Observation before, Observation current, @Nullable Goal goal, boolean goalIsCurrent) {
+    void onObservation(Observation current, @Nullable Goal goal, boolean goalIsCurrent) {
         awaitingFirstResponse &= !current.fullResponse();
         if (!sourceChecked && current.fullResponse()) {
             sourceChecked = true;
@@ -307,8 +325,11 @@ final class DataCompleteness {
             complete &= capabilities.historySurvivesRestart() || !idleReplica;
             complete |= current.instance().equals(completeInstance);
             startConfirmed |= current.instance().equals(completeInstance);
-            // A replica that was already replicating when this agent started keeps serving reads.
-            caughtUp = before == null && current.receiving() && !current.data().empty();
+            // A replica that had caught up before this agent started keeps serving reads.
+            caughtUp = caughtUpBefore && current.instance().equals(completeInstance);
+        }
+        if (!current.hasValidData()) {
+            resetCatchUp();
         }
         Observation killed = killedPrimary;
         if (killed != null && current.fullResponse() && !current.instance().equals(killed.instance())) {
@@ -402,7 +423,20 @@ final class DataCompleteness {
         goalSeen = true;
     }
 
+    private void resetCatchUp() {
+        caughtUp = false;
+        wasPrimary = false;
+        catchUpTarget = "";
+    }
+
     private void updateCaughtUp(Observation current, Goal goal) {
+        if (!current.hasValidData()) {
+            return;
+        }
+        wasPrimary |= goal.role() == TargetRole.PRIMARY && current.writable();
+        // No goal has the primary's position before the adoption, or in Redis Cluster.
+        boolean observed = goal.role() == TargetRole.OBSERVE && goal.epoch() == 0;
+        caughtUp |= (observed || capabilities.protocol().electsPrimary()) && current.receiving() && current.applying();
         if (caughtUp || goal.role() != TargetRole.REPLICA || goal.primaryPosition() == null) {
             return;
         }

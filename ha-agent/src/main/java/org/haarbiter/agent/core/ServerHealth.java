@@ -60,7 +60,7 @@ public record ServerHealth(
                 && goal != null
                 && goal.role() == TargetRole.REPLICA
                 && Reconciler.replicatesFromSource(server, goal)
-                && (completeness.caughtUp() || (goal.primaryPosition() == null && completeness.startConfirmed()));
+                && completeness.isCaughtUp(goal);
         return new ServerHealth(
                 server.state(),
                 server.detail(),
@@ -68,7 +68,9 @@ public record ServerHealth(
                 goal == null ? 0 : goal.epoch(),
                 writable ? state.writableEpoch() : 0,
                 observed && server.writable() && server.source() == null,
-                (managedReplica || (observed && server.receiving())) && server.applying() && server.hasValidData(),
+                (managedReplica || (observed && server.receiving()))
+                        && server.applying()
+                        && completeness.hasItsData(server),
                 reconciler.rejectsReads(server),
                 server.lagMillis(),
                 probes.probeStartNanos(),

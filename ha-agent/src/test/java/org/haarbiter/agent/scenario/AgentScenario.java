@@ -251,6 +251,7 @@ final class AgentScenario {
         long fenceGraceNanos = 0;
         long restartId = 0;
         String completeInstance = "";
+        String previousMarker = core == null ? "" : core.completenessMarker();
         boolean survivesRestart = true;
         for (String arg : line.arguments()) {
             String[] parts = line.pair(arg);
@@ -264,6 +265,7 @@ final class AgentScenario {
                 case "inherited-lease" -> leaseEnd = nowNanos + line.millis(parts[1], "a lease") * 1_000_000L;
                 case "inherited-grace" -> fenceGraceNanos = line.millis(parts[1], "a grace period") * 1_000_000L;
                 case "restart-id" -> restartId = line.number(parts[1], "the ID of a restart lease");
+                case "marker" -> completeInstance = line.yesOrNo(parts[1], parts[0]) ? previousMarker : "";
                 case "complete-relay-log" -> completeInstance += " " + parts[1];
                 case "complete-instance" ->
                     completeInstance = parts[1].equals(AgentCore.LOST)
@@ -281,7 +283,7 @@ final class AgentScenario {
                     throw line.error(
                             "unknown setting '" + parts[0]
                                     + "' (known: session, known-epoch, slack, retry, confirm-timeout, eviction,"
-                                    + " inherited-lease, inherited-grace, restart-id, complete-instance, history-survives, shard, stream)");
+                                    + " inherited-lease, inherited-grace, restart-id, complete-instance, marker, history-survives, shard, stream)");
             }
         }
         AgentCore started = start(

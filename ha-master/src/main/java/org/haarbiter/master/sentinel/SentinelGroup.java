@@ -117,10 +117,12 @@ record SentinelGroup(
             return null;
         }
         List<Replica> replicas = new ArrayList<>();
-        for (MemberReport member : members) {
+        for (ReceivedReport lastReport : reports.values()) {
+            MemberReport member = lastReport.report();
             if (!member.address().equals(primary)) {
-                boolean linkUp = running.contains(member) && member.receiving() && member.applying();
-                replicas.add(new Replica(member.address(), !linkUp, linkUp, member.priority()));
+                boolean linkUp = running.contains(member) && lastReport.isReplicating();
+                boolean down = !linkUp || !lastReport.hasItsData();
+                replicas.add(new Replica(member.address(), down, linkUp, member.priority()));
             }
         }
         return new SentinelGroup(name, 0, primary, false, replicas, "the group is not adopted");

@@ -8,6 +8,7 @@ import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.ClusterNode;
 import org.haarbiter.common.model.report.DataContents;
 import org.haarbiter.common.model.report.MemberReport;
+import org.haarbiter.common.model.report.ReadEligibility;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.common.model.report.ShardStatus;
 import org.haarbiter.common.model.report.StateCause;
@@ -273,14 +274,10 @@ public record ReceivedReport(
         return group.protocol().refetchesOwnWritesWithAcks() ? null : missingOwnWrites(source, group);
     }
 
-    /**
-     * False from a server's restart until it has caught up with a primary, and while it is rebuilt or waits for its
-     * first copy. It may be empty or restored meanwhile, and still show no lag, so no route may offer it to readers.
-     */
+    /** See {@link ReadEligibility#hasItsData}. */
     public boolean hasItsData() {
-        return data.isValid()
-                && !report.data().unconfirmedStart()
-                && (report.applying() || !report.data().empty());
+        return ReadEligibility.hasItsData(
+                report.protocol(), data.validity(), report.data().unconfirmedStart(), report.replication());
     }
 
     /** True if the member replicates, and its agent has turned its acks off. */

@@ -48,7 +48,7 @@ public final class ServingSelector {
         if (group.phase().isSelectingCandidate()) {
             // Replication is interrupted during a switch, which is no reason to move readers.
             TreeSet<String> kept = new TreeSet<>(group.dns().serving().healthy());
-            kept.removeIf(member -> !member.equals(group.primary()) && wasRestarted(snapshot.reportOf(member)));
+            kept.removeIf(member -> !member.equals(group.primary()) && lacksItsData(snapshot.reportOf(member)));
             return new ServingMembers(kept, hosts);
         }
         TreeSet<String> healthy = new TreeSet<>();
@@ -62,9 +62,9 @@ public final class ServingSelector {
         return new ServingMembers(healthy, hosts);
     }
 
-    /** Such a server may be empty, and cannot catch up while a switch is blocked. */
-    private static boolean wasRestarted(@Nullable ReceivedReport lastReport) {
-        return lastReport != null && lastReport.report().data().unconfirmedStart();
+    /** Such a server cannot catch up while a switch is blocked. */
+    private static boolean lacksItsData(@Nullable ReceivedReport lastReport) {
+        return lastReport != null && !lastReport.hasItsData();
     }
 
     private static boolean isHealthy(GroupSnapshot snapshot, String member, boolean wasHealthy) {
@@ -94,10 +94,9 @@ public final class ServingSelector {
         boolean replicates =
                 lastReport.report().receiving() && lastReport.report().applying();
         long caughtUpNanos = caughtUpNanos(snapshot, lastReport);
-        // A returning member must first reach the position that the primary had when it attached. Until then its
-        // replication may still fail.
+        // A returning member must first apply up to the position that the primary had when it attached. Until then its
+        // data may be in its relay log only, and its replication may still fail.
         if (!wasHealthy
-                && !repointing
                 && (caughtUpNanos < lastReport.sinceNanos(MemberClock.SOURCE)
                         || !isWithin(
                                 snapshot, caughtUpNanos, snapshot.settings().readMaxLagMillis()))) {
@@ -119,9 +118,12 @@ public final class ServingSelector {
      * the rest.
      */
     private static long caughtUpNanos(GroupSnapshot snapshot, ReceivedReport lastReport) {
-        if (snapshot.positions().newest() == null
-                || snapshot.adopted().protocol().streamed()) {
+        if (snapshot.adopted().protocol().streamed()) {
             return lastReport.isReplicating() ? snapshot.nowNanos() : Long.MIN_VALUE;
+        }
+        if (snapshot.positions().newest() == null) {
+            boolean appliedAll = lastReport.applied().covers(lastReport.received());
+            return lastReport.isReplicating() && appliedAll ? snapshot.nowNanos() : Long.MIN_VALUE;
         }
         return snapshot.positions().caughtUpNanos(lastReport.applied());
     }
