@@ -383,6 +383,7 @@ public final class AgentNode implements AutoCloseable {
             startHook.onGoal(response.goal());
         }
         loop.onResponse(response);
+        connectivityChecker.onLeaderResponse();
     }
 
     private void onRoster(Roster roster) {
@@ -580,6 +581,7 @@ public final class AgentNode implements AutoCloseable {
 
     private HostStatus hostStatus() {
         Observation server = core.observation();
+        connectivityChecker.onReceiving(server.receiving());
         if (engine.capabilities().protocol().gtidBased()) {
             connectivityChecker.onReplicationStatus(server.replication());
         }

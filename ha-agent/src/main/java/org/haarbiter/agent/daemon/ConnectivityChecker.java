@@ -10,6 +10,7 @@ import java.util.TreeMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiFunction;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.goal.Goal;
@@ -45,6 +46,9 @@ final class ConnectivityChecker implements AutoCloseable {
 
     private static final int TOLERATED_FAILURES = 1;
 
+    /** A failed check is repeated only if the leader has responded since this long before it is due. */
+    private static final long LEADER_CONTACT_NANOS = RETRY_NANOS / 2;
+
     /** How long a source may send nothing before it counts as stale. It sends five heartbeats per second. */
     private static final long SOURCE_TIMEOUT_MILLIS = 1_000;
 
@@ -57,10 +61,15 @@ final class ConnectivityChecker implements AutoCloseable {
     private volatile SortedMap<String, ConnectivityFailure> connectivityFailures = Collections.emptySortedMap();
 
     private volatile @Nullable HostPort staleSource;
-    private volatile long epoch;
+    private volatile long leaderResponseNanos;
 
-    /** The epoch at the previous tick. Confined to the checker thread. */
-    private long checkedEpoch;
+    /** Set when a partition may have ended. */
+    private final AtomicBoolean recheckFailures = new AtomicBoolean();
+
+    /** The last goal's epoch, and whether the server was last seen receiving. Confined to the agent's loop. */
+    private long epoch;
+
+    private boolean receiving;
 
     /**
      * The stale source at the previous tick; {@code staleTicks} counts its consecutive ticks. Confined to the checker
@@ -81,6 +90,7 @@ final class ConnectivityChecker implements AutoCloseable {
     ConnectivityChecker(BiFunction<HostPort, Duration, @Nullable ConnectivityFailure> connector, Ticker ticker) {
         this.connector = connector;
         this.ticker = ticker;
+        this.leaderResponseNanos = ticker.nanos();
         this.scheduler = Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("connectivity-checker"));
     }
 
@@ -91,7 +101,23 @@ final class ConnectivityChecker implements AutoCloseable {
     /** Takes the members to check from the accepted goal. Must not be called concurrently. */
     void onGoal(Goal goal) {
         targets = goal.otherMembers();
-        epoch = goal.epoch();
+        if (goal.epoch() != epoch) {
+            epoch = goal.epoch();
+            recheckFailures.set(true);
+        }
+    }
+
+    /** Records whether the server receives from a source. Must not be called concurrently. */
+    void onReceiving(boolean nowReceiving) {
+        if (nowReceiving && !receiving) {
+            recheckFailures.set(true);
+        }
+        receiving = nowReceiving;
+    }
+
+    /** Records that this host reaches the leader. Thread-safe. */
+    void onLeaderResponse() {
+        leaderResponseNanos = ticker.nanos();
     }
 
     /**
@@ -119,18 +145,15 @@ final class ConnectivityChecker implements AutoCloseable {
             previousStaleSource = stale;
             // Check once per outage, and skip the brief interruption of a switch.
             HostPort urgent = staleTicks == 2 ? stale : null;
-            // A host that was cut off learns of the switch when it is back. Its failures must not block the next one.
-            long currentEpoch = epoch;
-            boolean switched = currentEpoch != checkedEpoch;
-            checkedEpoch = currentEpoch;
+            boolean recheck = recheckFailures.getAndSet(false);
             members.forEach((member, server) -> {
                 Check last = checks.get(member);
                 if (last == null || !last.server().equals(server)) {
                     checks.put(member, new Check(server, ticker.nanos() + INITIAL_DELAY_NANOS, 0));
                     found.remove(member);
-                } else if (ticker.nanos() - last.dueNanos() >= 0
+                } else if (isDue(last)
                         || (server.equals(urgent) && last.failures() == 0)
-                        || (switched && found.containsKey(member))) {
+                        || (recheck && found.containsKey(member))) {
                     check(member, last, found);
                 }
             });
@@ -139,6 +162,16 @@ final class ConnectivityChecker implements AutoCloseable {
         } catch (RuntimeException e) {
             LOG.error("replication connectivity check failed", e);
         }
+    }
+
+    /**
+     * A host that is cut off reaches no server, which says nothing about that server. Only a repeated failure is
+     * reported, so the repetition waits for contact with the leader. The result would otherwise block a failover after
+     * the partition has ended.
+     */
+    private boolean isDue(Check check) {
+        return ticker.nanos() - check.dueNanos() >= 0
+                && (check.failures() == 0 || check.dueNanos() - leaderResponseNanos <= LEADER_CONTACT_NANOS);
     }
 
     private void check(String member, Check last, SortedMap<String, ConnectivityFailure> found) {

@@ -24,6 +24,7 @@ class ConnectivityCheckerTest {
     private final List<HostPort> checked = new ArrayList<>();
     private final Map<HostPort, ConnectivityFailure> failures = new TreeMap<>();
     private long seconds;
+    private boolean reachesLeader = true;
     private final ConnectivityChecker checker =
             new ConnectivityChecker((server, timeout) -> check(server), this::nanos);
 
@@ -43,6 +44,9 @@ class ConnectivityCheckerTest {
     private void advanceSeconds(int count) {
         for (int i = 0; i < count; i++) {
             seconds++;
+            if (reachesLeader) {
+                checker.onLeaderResponse();
+            }
             checker.tick();
         }
     }
@@ -100,6 +104,34 @@ class ConnectivityCheckerTest {
         advanceSeconds(1);
         assertThat(checker.connectivityFailures()).containsKey("b");
         checker.onGoal(new Goal(2, 2, new RoleGoal.Observe(false), "").withOtherMembers(new TreeMap<>(Map.of("b", B))));
+        advanceSeconds(1);
+        assertThat(checker.connectivityFailures()).isEmpty();
+    }
+
+    @Test
+    void reportsNothingThatFailedWhileThisHostWasCutOff() {
+        setMembers(Map.of("b", B, "c", C));
+        advanceSeconds(10);
+        reachesLeader = false;
+        failures.put(B, UNREACHABLE);
+        failures.put(C, UNREACHABLE);
+        advanceSeconds(120);
+        assertThat(checker.connectivityFailures()).isEmpty();
+        reachesLeader = true;
+        failures.remove(B);
+        advanceSeconds(1);
+        assertThat(checker.connectivityFailures()).containsOnlyKeys("c");
+    }
+
+    @Test
+    void repeatsFailedChecksAtOnceWhenReplicationResumes() {
+        failures.put(B, UNREACHABLE);
+        setMembers(Map.of("b", B));
+        advanceSeconds(40);
+        failures.clear();
+        advanceSeconds(1);
+        assertThat(checker.connectivityFailures()).containsKey("b");
+        checker.onReceiving(true);
         advanceSeconds(1);
         assertThat(checker.connectivityFailures()).isEmpty();
     }
