@@ -63,6 +63,7 @@ final class GroupProblemFinder {
             ProblemCode.CONNECTION_NOT_SECURE,
             ProblemCode.NO_SWITCHOVER_BEFORE_STOP,
             ProblemCode.REBUILD_TOOL_MISSING,
+            ProblemCode.REDIS_SNAPSHOT_SPACE_LOW,
             ProblemCode.SAVED_TRANSACTIONS_ACCUMULATE);
 
     /**

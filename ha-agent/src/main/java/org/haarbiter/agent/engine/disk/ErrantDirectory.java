@@ -39,7 +39,9 @@ public record ErrantDirectory(Path path, int files, long bytes, long freeBytes) 
         for (File file : files) {
             bytes += file.length();
         }
-        return new ErrantDirectory(path, files.length, bytes, path.toFile().getUsableSpace());
+        File existing =
+                path.toFile().exists() ? path.toFile() : path.resolveSibling("").toFile();
+        return new ErrantDirectory(path, files.length, bytes, existing.getUsableSpace());
     }
 
     /**
@@ -55,14 +57,18 @@ public record ErrantDirectory(Path path, int files, long bytes, long freeBytes) 
         create(path);
     }
 
-    /** True if a file of this size takes at most half of the free space, and so leaves room for the agent's state. */
+    /** True if the directory is not full, and {@link #requireSpace} accepts a file of this size. */
     public boolean hasSpaceFor(long fileBytes) {
-        return fileBytes <= freeBytes / 2;
+        return !isFull() && fileBytes <= freeBytes / 2;
     }
 
-    /** Throws unless the directory {@link #hasSpaceFor} a file of this size. */
+    /**
+     * Checks that a file of this size leaves room for the agent's state.
+     *
+     * @throws IOException if it would take more than half of the free space
+     */
     public void requireSpace(long fileBytes) throws IOException {
-        if (!hasSpaceFor(fileBytes)) {
+        if (fileBytes > freeBytes / 2) {
             throw new IOException("the transactions to save (" + fileBytes
                     + " bytes) need more than half of the free space in " + path + " (" + freeBytes + " bytes)");
         }
@@ -86,7 +92,7 @@ public record ErrantDirectory(Path path, int files, long bytes, long freeBytes) 
                 ProblemCode.SAVED_TRANSACTIONS_ACCUMULATE,
                 path + " holds " + files + " file(s) with " + mebibytes() + " of saved errant transactions."
                         + (isFull()
-                                ? " That is more than its disk has left, so a rebuild that must save more fails."
+                                ? " That is more than its disk has left, so a rebuild that must save more may fail."
                                 : ""),
                 "Review the files, and then move or delete them. The agent never deletes them.");
     }

@@ -37,6 +37,9 @@ final class RdbExporter {
     private static final FileAttribute<Set<PosixFilePermission>> OWNER_FILE =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
 
+    /** After a kept snapshot, the resync needs a new one, and each later save needs a temporary file beside that. */
+    private static final int SPARE_SNAPSHOTS = 2;
+
     private final RedisSettings settings;
     private final ReconnectingRedisConnection connection;
 
@@ -72,7 +75,7 @@ final class RdbExporter {
         Path noteFile = directory.resolve(name + ".txt");
         try {
             if (!Files.exists(file)) {
-                ErrantDirectory.measure(directory).prepareSave();
+                ErrantDirectory.create(directory);
                 Path snapshot = snapshot(server, deadline);
                 Files.deleteIfExists(partFile);
                 if (ErrantDirectory.measure(directory).hasSpaceFor(Files.size(snapshot))) {
@@ -100,6 +103,13 @@ final class RdbExporter {
         }
     }
 
+    /** True if an export would find the space for a snapshot of this size, which the server has yet to write. */
+    static boolean hasSpace(long snapshotBytes, long serverFreeBytes, ErrantDirectory errant, boolean sameDisk) {
+        long leftBytes = serverFreeBytes - snapshotBytes;
+        return leftBytes >= SPARE_SNAPSHOTS * snapshotBytes
+                || (leftBytes >= 0 && !sameDisk && errant.hasSpaceFor(snapshotBytes));
+    }
+
     private static void copy(Path snapshot, Path target) throws IOException {
         Files.createFile(target, OWNER_FILE);
         // Redis has just recreated the file, so a link there was planted, possibly to a file that the server may not
@@ -116,8 +126,7 @@ final class RdbExporter {
         Path directory = Objects.requireNonNull(snapshot.toAbsolutePath().getParent());
         long bytes = Files.size(snapshot);
         long freeBytes = Files.getFileStore(snapshot).getUsableSpace();
-        // The resync needs a new snapshot, and each later save needs a temporary file beside that.
-        if (freeBytes < 2 * bytes) {
+        if (freeBytes < SPARE_SNAPSHOTS * bytes) {
             throw new IOException("the snapshot has " + bytes + " bytes, and needs twice that much free space in "
                     + fullDirectory + " or in " + directory);
         }

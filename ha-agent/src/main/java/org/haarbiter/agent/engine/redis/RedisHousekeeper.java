@@ -1,6 +1,8 @@
 package org.haarbiter.agent.engine.redis;
 
 import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -11,6 +13,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.haarbiter.agent.engine.disk.DiskCanary;
+import org.haarbiter.agent.engine.disk.ErrantDirectory;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -52,7 +55,9 @@ final class RedisHousekeeper implements AutoCloseable {
     private final @Nullable DiskCanary canary;
     private final AccountDigests accountDigests = new AccountDigests();
     private final ResyncSpaceCheck resyncSpace = new ResyncSpaceCheck();
+    private final ExportSpaceCheck exportSpace = new ExportSpaceCheck();
     private final Thread thread;
+    private volatile @Nullable ServerInfo latestInfo;
     private volatile @Nullable Problem resyncDiskFull;
     private volatile RedisConfigChecks.Result lastResult = RedisConfigChecks.Result.EMPTY;
     private volatile @Nullable Path reportedDirectory;
@@ -200,8 +205,9 @@ final class RedisHousekeeper implements AutoCloseable {
         }
     }
 
-    /** Processes a probe, to track full resync attempts. */
-    void trackResync(ServerInfo info) {
+    /** Processes a probe, for the checks of disk space. */
+    void onProbe(ServerInfo info) {
+        latestInfo = info;
         resyncSpace.update(info);
     }
 
@@ -222,18 +228,44 @@ final class RedisHousekeeper implements AutoCloseable {
                 .run(server, System.nanoTime() + CHECK_TIMEOUT_NANOS, RESYNC_SETTINGS, ServerInfo.COMMAND);
         Map<String, String> config = LiveSettings.toMap(replies.get(0));
         String name = config.getOrDefault("dir", "");
-        // The server may have different mounts than the agent. Only the same user can access them.
-        File serverPath = new File("/proc/" + server.process().pid() + "/root" + name);
-        File directory = serverPath.isDirectory() ? serverPath : new File(name);
+        File directory = locate(server, name);
         resyncDiskFull = directory.isDirectory()
                 ? resyncSpace.problem(
                         ServerInfo.parse(RedisConnection.text(replies.get(1))), config, directory.getUsableSpace())
                 : null;
     }
 
+    /** The server may have different mounts than the agent. Only the same user can access them. */
+    private static File locate(RedisProcess server, String directory) {
+        File serverPath = new File("/proc/" + server.process().pid() + "/root" + directory);
+        return serverPath.isDirectory() ? serverPath : new File(directory);
+    }
+
+    private void checkExportSpace(RedisProcess server) {
+        ServerInfo info = latestInfo;
+        Path name = reportedDirectory;
+        Path state = settings.stateDirectory();
+        if (info == null || name == null) {
+            return;
+        }
+        File directory = locate(server, name.toString());
+        ErrantDirectory errant = ErrantDirectory.measure(ErrantDirectory.in(state));
+        try {
+            Object device = Files.getAttribute(Files.exists(errant.path()) ? errant.path() : state, "unix:dev");
+            boolean sameDisk = device.equals(Files.getAttribute(directory.toPath(), "unix:dev"));
+            exportSpace.update(info, name, directory.getUsableSpace(), errant, sameDisk);
+        } catch (IOException e) {
+            LOG.debug("cannot determine the space for a snapshot in {}", name, e);
+        }
+    }
+
     /** The server's problems. */
     List<Problem> problems() {
         List<Problem> all = new ArrayList<>(lastResult.problems());
+        Problem spaceProblem = exportSpace.problem();
+        if (spaceProblem != null) {
+            all.add(spaceProblem);
+        }
         Problem checkProblem = checksFailed;
         if (checkProblem != null) {
             all.add(checkProblem);
@@ -325,6 +357,7 @@ final class RedisHousekeeper implements AutoCloseable {
                     nextCheckNanos = System.nanoTime() + CHECK_INTERVAL_NANOS;
                 }
                 attempt("checking the space for a full resync", () -> checkResyncSpace(server));
+                attempt("checking the space for a snapshot", () -> checkExportSpace(server));
             }
             awaitNextRound();
         }

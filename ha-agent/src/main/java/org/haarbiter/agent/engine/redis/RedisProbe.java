@@ -156,7 +156,7 @@ final class RedisProbe extends RedisServerProbe {
             lastContact().update(info, System.nanoTime());
             replicationErrors.update(info);
             bufferCheck.update(info, System.nanoTime());
-            housekeeper.trackResync(info);
+            housekeeper.onProbe(info);
             rejectedConnections.update(info.clients().rejected());
         }
         boolean drained = config != null && config.isDrained();

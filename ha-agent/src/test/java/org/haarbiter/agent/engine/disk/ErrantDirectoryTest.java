@@ -44,11 +44,11 @@ class ErrantDirectoryTest {
         ErrantDirectory large = new ErrantDirectory(state, 2, 2 * GIB, 3 * GIB);
         assertThat(Objects.requireNonNull(large.problem()).message())
                 .contains("2 file(s) with 2048 MiB")
-                .doesNotContain("fails");
+                .doesNotContain("fail");
         large.prepareSave();
 
         ErrantDirectory full = new ErrantDirectory(state, 3, 3 * GIB, 2 * GIB);
-        assertThat(Objects.requireNonNull(full.problem()).message()).contains("a rebuild that must save more fails");
+        assertThat(Objects.requireNonNull(full.problem()).message()).contains("a rebuild that must save more may fail");
         assertThatThrownBy(full::prepareSave).hasMessageContaining("move or delete them");
     }
 

@@ -68,9 +68,6 @@ class RedisEngineIT extends RedisContract {
         return "127.0.215.";
     }
 
-    /**
-     * Higher-priority processes, such as agents starting on its host, would keep the server off the CPU for seconds.
-     */
     @Test
     void snapshotThatWouldFillAgentsDiskStaysWithServer() throws Exception {
         RootPrivileges.assumeMounts("mount a small disk");
@@ -95,6 +92,10 @@ class RedisEngineIT extends RedisContract {
             assertThat(ErrantDirectory.measure(directory).problem()).isNotNull();
             assertThat(oldPrimary.engine.exportErrantTransactions(position, directory, EngineNode.TIMEOUT))
                     .isEqualTo(errant);
+            // The link counts as a full directory, which must not keep the member out after the next failover.
+            Files.move(directory.resolve(errant.file().getFileName()), directory.resolve("earlier.rdb"));
+            assertThat(oldPrimary.engine.exportErrantTransactions(position, directory, EngineNode.TIMEOUT))
+                    .isEqualTo(errant);
             oldPrimary.engine.follow(new FollowRequest(nodes.get(1).server.address(), false), EngineNode.TIMEOUT);
             awaitRow(oldPrimary, 200);
             try (Jedis reconnected = oldPrimary.server.connect(TestAccount.ROOT)) {
@@ -104,6 +105,30 @@ class RedisEngineIT extends RedisContract {
         }
     }
 
+    @Test
+    void warnsOfPrimaryWithoutSpaceForItsSnapshot() throws Exception {
+        RootPrivileges.assumeMounts("mount a small tmpfs");
+        startNodes(1);
+        EngineNode<RedisServer> node = nodes.get(0);
+        String directory = node.server.dataDir().toString();
+        assertThat(succeeds("mount", "-t", "tmpfs", "-o", "size=4m", "tmpfs", directory))
+                .isTrue();
+        try {
+            node.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+            try (Jedis root = node.server.connect(TestAccount.ROOT)) {
+                root.set("large", "x".repeat(8 << 20));
+            }
+            node.await("a warning", obs -> obs.hasProblem(ProblemCode.REDIS_SNAPSHOT_SPACE_LOW));
+            assertThat(succeeds("mount", "-o", "remount,size=256m", directory)).isTrue();
+            node.await("no warning", obs -> !obs.hasProblem(ProblemCode.REDIS_SNAPSHOT_SPACE_LOW));
+        } finally {
+            assertThat(succeeds("umount", "--lazy", directory)).isTrue();
+        }
+    }
+
+    /**
+     * Higher-priority processes, such as agents starting on its host, would keep the server off the CPU for seconds.
+     */
     @Test
     void cpuStarvedServerIsFencedWithoutKill() throws Exception {
         startNodes(1);
