@@ -220,7 +220,7 @@ final class ReplyGateHolder {
     static boolean shut(HostPort address, List<InetSocketAddress> listeners) {
         try (ConnectionReset connections = new ConnectionReset(address)) {
             InetSocketAddress local = resolve(address);
-            if (listeners.isEmpty() || !canGate(local) || connections.unavailable() != null) {
+            if (listeners.isEmpty() || !listeners.stream().allMatch(listener -> canDiscard(local, listener)) || !canGate(local) || connections.unavailable() != null) {
                 return false;
             }
             ReplyGate.shut(local, listeners);
@@ -230,6 +230,13 @@ final class ReplyGateHolder {
             LOG.warn("cannot withhold the replies of {}: {}", address, ErrorText.of(e));
             return false;
         }
+    }
+
+    /** False if the reset of the server's connections would miss those that other hosts have with this listener. */
+    private static boolean canDiscard(InetSocketAddress local, InetSocketAddress listener) {
+        return listener.equals(local)
+                || listener.getAddress().isLoopbackAddress()
+                || (listener.getAddress().isAnyLocalAddress() && listener.getPort() == local.getPort());
     }
 
     private void renew(boolean useLongTimeout, long nowNanos) {
@@ -306,7 +313,7 @@ final class ReplyGateHolder {
     private void installIfMissing(ReplyGate.Timeouts desired) {
         ReplyGate installed = gate;
         if (installed != null && ReplyGate.isAbsent(installed.server())) {
-            LOG.warn("the nftables table for {} was deleted, probably by a reload of the firewall", address);
+            LOG.warn("the nftables table for {} was deleted or replaced, probably by a reload of the firewall", address);
             endRenewals();
         }
         if (gate == null) {

@@ -63,6 +63,7 @@ public final class ReplyGate implements Closeable {
     private static final int NEW_CHAIN = SUBSYSTEM << 8 | 3;
     private static final int NEW_RULE = SUBSYSTEM << 8 | 6;
     private static final int NEW_SET = SUBSYSTEM << 8 | 9;
+    private static final int GET_SET = SUBSYSTEM << 8 | 10;
     private static final int REQUEST = 0x1;
     private static final int REQUEST_CREATE_APPEND = 0xc01;
     private static final int NESTED = 0x8000;
@@ -150,10 +151,10 @@ public final class ReplyGate implements Closeable {
     }
 
     /**
-     * True if the kernel says that this server has no gate. False after an error, such as a lack of file descriptors.
+     * True if the kernel says that this server has no gate that renewals open. False after an error, such as a lack of file descriptors.
      */
     public static boolean isAbsent(InetSocketAddress server) {
-        return request(message(GET_TABLE, REQUEST, FAMILY_INET, table(server))) == LibC.ENOENT;
+        return request(message(GET_SET, REQUEST, FAMILY_INET, table(server), text(2, ARMED))) == LibC.ENOENT;
     }
 
     /**

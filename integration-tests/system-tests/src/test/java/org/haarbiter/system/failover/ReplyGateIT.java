@@ -153,6 +153,7 @@ class ReplyGateIT {
             ReplyGate.shut(address, List.of(new InetSocketAddress(address.getPort())));
             return true;
         });
+        assertThat(serverHost.call(() -> ReplyGate.isAbsent(address))).isTrue();
         gate.renew(true);
         remote.reply();
         local.reply();
@@ -161,6 +162,7 @@ class ReplyGateIT {
 
         closedLater(serverHost.call(() -> new ReplyGate(address, List.of(), TIMEOUTS)));
         remote.assertReplyArrives();
+        assertThat(serverHost.call(() -> ReplyGate.isAbsent(address))).isFalse();
     }
 
     private void awaitShortTimeout() {
