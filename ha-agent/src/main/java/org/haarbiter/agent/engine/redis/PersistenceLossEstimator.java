@@ -102,12 +102,13 @@ final class PersistenceLossEstimator {
                 && !unflushed
                 && (!info.persistence().aofRewriting() || wasAofComplete);
         boolean replicating = info.source() != null && info.link().up() && !info.syncing();
-        String nowWritable = info.rejectsWrites() ? "" : instance;
+        boolean writable = !info.rejectsWrites() && !config.isDrained();
+        String nowWritable = writable ? instance : "";
         if (!nowWritable.equals(writableInstance)) {
             writableInstance = nowWritable;
             writableSinceNanos = nanos;
         }
-        boolean accepted = !info.rejectsWrites() && nanos - writableSinceNanos > ACCEPTED_NANOS;
+        boolean accepted = writable && nanos - writableSinceNanos > ACCEPTED_NANOS;
         boolean caughtUp = (before != null && sameInstance && before.caughtUp()) || replicating || accepted;
         rollbackDetector.observe(instance, info, aofComplete ? config.appendFsync() : null, caughtUp, nanos);
         if (rollbackDetector.prior(instance).rolledBack()) {

@@ -55,6 +55,12 @@ final class RedisOperations {
      */
     private static final String[] PAUSE = {"CLIENT", "PAUSE", "60000", "WRITE"};
 
+    /**
+     * The pause of a provisional fence, for 24 days. If it ended while the agent is away, the replicas would receive
+     * expiries, and no failover would start.
+     */
+    private static final String[] LONG_PAUSE = {"CLIENT", "PAUSE", Integer.toString(Integer.MAX_VALUE), "WRITE"};
+
     private final RedisSettings settings;
     private final RedisConnections connections;
     private final RedisProbe probe;
@@ -132,7 +138,7 @@ final class RedisOperations {
     }
 
     void fenceProvisionally(GracePeriod gracePeriod) throws EngineException {
-        fence.run(this::rejectWrites, target -> disconnectAllClients(fenceConnection, target, PAUSE), gracePeriod);
+        fence.run(this::rejectWrites, target -> disconnectAllClients(fenceConnection, target, LONG_PAUSE), gracePeriod);
     }
 
     /**
@@ -183,7 +189,7 @@ final class RedisOperations {
      * Disconnects the clients of a former primary, so that they discover the new one. Their writes are already
      * rejected.
      *
-     * @param pause {@link #PAUSE} or {@link #UNPAUSE}
+     * @param pause {@link #LONG_PAUSE} or {@link #UNPAUSE}
      */
     private void disconnectAllClients(ReconnectingRedisConnection connection, RedisProcess target, String[] pause) {
         long start = System.nanoTime();
