@@ -1,5 +1,7 @@
 package org.haarbiter.master.daemon;
 
+import org.haarbiter.master.core.observed.Nanos;
+import org.haarbiter.common.model.Leases;
 import io.prometheus.client.CollectorRegistry;
 import io.prometheus.client.Counter;
 import io.prometheus.client.Gauge;
@@ -407,8 +409,10 @@ final class MasterMetrics {
     private void updateWritable(Arbiter arbiter, long freshSinceNanos) {
         for (Group group : arbiter.state().groups().values()) {
             ReceivedReport primary = arbiter.reportsOf(group.name()).get(group.primary());
+            // The restart of an agent must page nobody. The failover of a lost host changes the epoch.
+            long restartNanos = group.primaryTerm().restartId() == 0 ? 0 : Nanos.ofMillis(Leases.restartMillis(0));
             boolean serving = primary != null
-                    && isUp(primary, freshSinceNanos)
+                    && isUp(primary, freshSinceNanos - restartNanos)
                     && primary.report().writableEpoch() == group.epoch()
                     && primary.report().servesWrites();
             writable.labels(group.name()).set(serving ? 1 : 0);
