@@ -75,7 +75,7 @@ public final class PolicyEntries {
             }
             String message = current.protocol().maxRequiredAcks() > 0
                     ? "commits continue without acknowledgement; automatic failover is disabled until they wait for acks again"
-                    : "writes continue without any replica; automatic failover is disabled until one is attached again";
+                    : "writes continue without any replica; an automatic failover needs one within the lag limit";
             return GroupChange.of(current.withRequiredAcks(0), message, "evidence", evidence);
         }
     }
