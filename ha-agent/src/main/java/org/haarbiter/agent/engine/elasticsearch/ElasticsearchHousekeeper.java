@@ -191,7 +191,7 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
                 !addresses.keySet().containsAll(state.nodeNames().keySet());
         boolean needsDiagnosis = (shardsMissing && missingShards.isEmpty()) || (diskFull && fullestDisk.isEmpty());
         long nanos = System.nanoTime();
-        if (nanos - (needsDiagnosis ? nextDiagnosisNanos : nextCheckNanos) < 0) {
+        if (nanos - (needsDiagnosis || addressesMissing ? nextDiagnosisNanos : nextCheckNanos) < 0) {
             return;
         }
         if (adopted && elected && state.incarnation().isEmpty()) {
@@ -199,8 +199,7 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
             return;
         }
         if (submit("checking the cluster", () -> check(elected))) {
-            nextCheckNanos = nanos
-                    + (addressesMissing || (elected && partitions.isEmpty()) ? RETRY_NANOS : CHECK_INTERVAL_NANOS);
+            nextCheckNanos = nanos + (elected && partitions.isEmpty() ? RETRY_NANOS : CHECK_INTERVAL_NANOS);
             nextDiagnosisNanos = nanos + RETRY_NANOS;
         }
     }
