@@ -21,7 +21,7 @@ server:
   # credentials-file: /etc/ha-arbiter/agent-credentials.yaml   # 'user:' and 'password:' of the file realm, if security is enabled
   # ca-file: /etc/ha-arbiter/elasticsearch-ca.crt   # for HTTPS: the CA of the nodes' certificates, which must include the host of 'address'
   # probe-timeout-millis: 1500      # a node that does not respond for this long is considered hung
-  # election-timeout-millis: 6000   # a cluster without an elected master node for this long is considered hung
+  # election-timeout-millis: 6000   # a cluster without a quorum to elect a master node is considered hung after this long
 
 tls:                                # mutual TLS with the masters and the agents of the group; docs/how-to/security.md
   certificate: /etc/ha-arbiter/north.crt   # must name ha-arbiter://members-eu/agent/orders/north

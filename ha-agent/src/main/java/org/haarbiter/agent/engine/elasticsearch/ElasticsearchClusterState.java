@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  *     there is none
  * @param term the latest election term that the node knows
  * @param nodeNames the names of the nodes, by id
+ * @param votingNodeIds the ids of the nodes of which a majority must elect a node
  * @param readOnly true if the block that agents set rejects all writes
  * @param otherWriteBlock Elasticsearch's description of another block that rejects all writes; empty for none
  * @param recovered true if the cluster's metadata has been recovered
@@ -35,6 +36,7 @@ record ElasticsearchClusterState(
         String electedEphemeralId,
         long term,
         TreeMap<String, String> nodeNames,
+        TreeSet<String> votingNodeIds,
         boolean readOnly,
         String otherWriteBlock,
         boolean recovered,
@@ -81,7 +83,8 @@ record ElasticsearchClusterState(
     static String path(String index) {
         return "/_cluster/state/master_node,nodes,blocks,metadata/" + index
                 + "?local=true&ignore_unavailable=true&filter_path=cluster_uuid,master_node,nodes.*.name,nodes.*.ephemeral_id,"
-                + "blocks.global,blocks.indices.*.*.description,blocks.indices.*.*.levels,metadata.cluster_coordination.term";
+                + "blocks.global,blocks.indices.*.*.description,blocks.indices.*.*.levels,metadata.cluster_coordination.term,"
+                + "metadata.cluster_coordination.last_committed_config";
     }
 
     /** The request path for the cluster's settings, which the state doesn't include. */
@@ -107,6 +110,8 @@ record ElasticsearchClusterState(
                 .properties()
                 .forEach(node -> nodeNames.put(
                         node.getKey(), node.getValue().path("name").asText()));
+        TreeSet<String> votingNodeIds = new TreeSet<>();
+        state.at("/metadata/cluster_coordination/last_committed_config").forEach(id -> votingNodeIds.add(id.asText()));
         JsonNode blocks = state.path("blocks").path("global");
         String otherWriteBlock = "";
         for (Map.Entry<String, JsonNode> block : blocks.properties()) {
@@ -142,6 +147,7 @@ record ElasticsearchClusterState(
                 state.path("nodes").path(master).path("ephemeral_id").asText(""),
                 state.path("metadata").path("cluster_coordination").path("term").asLong(0),
                 nodeNames,
+                votingNodeIds,
                 blocks.has(BLOCK_READ_ONLY),
                 otherWriteBlock,
                 !blocks.has(BLOCK_NOT_RECOVERED),

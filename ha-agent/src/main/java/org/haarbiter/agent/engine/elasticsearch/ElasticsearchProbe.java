@@ -89,7 +89,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
     private @Nullable CompletableFuture<Responses> outstanding;
     private long sentNanos;
 
-    private long masterlessSinceNanos;
+    private final ElectionMonitor election;
 
     /**
      * Substitutes for the incarnation before adoption, when the agent may not store one. The same value is stored
@@ -109,6 +109,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
         this.client = client;
         this.exitHandler = exitHandler;
         this.housekeeper = housekeeper;
+        this.election = new ElectionMonitor(settings, client, housekeeper::addressOf);
         int waitingMillis = WAITING_FACTOR * settings.probeTimeoutMillis();
         this.monitor = new ServerMonitor<>(
                 settings.address(), this, settings.probeTimeoutMillis(), waitingMillis, waitingMillis);
@@ -290,7 +291,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
             source = null;
             sealed = false;
             joined = false;
-            masterlessSinceNanos = 0;
+            election.reset();
             housekeeper.stopComparison();
             exitHandler.watch(process);
         } catch (IOException e) {
@@ -319,16 +320,14 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
         long nanos = System.nanoTime();
         housekeeper.onProbe(node, clusterState, mayChange);
         if (clusterState.electedNodeId().isEmpty()) {
-            masterlessSinceNanos = masterlessSinceNanos == 0 ? nanos : masterlessSinceNanos;
-            long masterlessMillis = (nanos - masterlessSinceNanos) / 1_000_000;
+            long masterlessMillis = election.onNoElectedNode(clusterState, nanos);
             String detail = "its cluster has had no elected node for " + masterlessMillis + " ms";
-            ServerState state =
-                    masterlessMillis < settings.electionTimeoutMillis() ? ServerState.RUNNING : ServerState.HUNG;
+            ServerState state = election.hasFailed(clusterState, nanos) ? ServerState.HUNG : ServerState.RUNNING;
             // The cluster accepts no writes until the next election; the agent of the node elected then is responsible
             // for it.
             return observation(node, clusterState, joined ? state : ServerState.STARTING, detail, false, List.of());
         }
-        masterlessSinceNanos = 0;
+        election.reset();
         joined = true;
         JsonNode health = responses.health();
         JsonNode aliasResponse = responses.aliases();

@@ -25,7 +25,8 @@ import org.jspecify.annotations.Nullable;
  *     consumer writes to the indices behind them
  * @param checkpointIndex the index in which the stream's consumer records its position, one document per partition
  * @param probeTimeoutMillis the node counts as hung after this time without a response; at least 100 ms
- * @param electionTimeoutMillis the cluster counts as hung after this time without an elected node; at least 100 ms
+ * @param electionTimeoutMillis the cluster counts as hung after this time without an elected node, unless it has
+ *     a quorum (see {@link ElectionMonitor}); at least 100 ms
  * @param secure true if the agent authenticates to the masters, in which case its cluster should be secured too
  */
 public record ElasticsearchSettings(
