@@ -149,7 +149,10 @@ public final class NodeReportAggregator {
         NodeState electedState = freshState(electedNode, cutoffNanos);
         boolean electedAlive =
                 electedState != null && electedState.state() != ServerState.DEAD && electedState.elected();
-        return report.state() == ServerState.HUNG && !electedAlive
+        // A node that runs is in an election that may succeed, or follows an elected node whose agent is away.
+        boolean anyRunning = nodes.values().stream()
+                .anyMatch(other -> other.arrivedNanos() >= cutoffNanos && other.state() == ServerState.RUNNING);
+        return report.state() == ServerState.HUNG && !electedAlive && !anyRunning
                 ? clusterReport(
                         base, report, ServerState.HUNG, "on node " + node.name() + ", " + report.detail(), cutoffNanos)
                 : null;
