@@ -198,6 +198,8 @@ public final class AgentCore {
         failedObservation = null;
         if (before != null) {
             onChange(before, observation, startNanos);
+        } else if (observation.isStandby()) {
+            reconciler.onStartedOnStandby();
         }
         fencing.onObservation(
                 observation, before != null && !before.instance().equals(observation.instance()), startNanos);
@@ -212,7 +214,12 @@ public final class AgentCore {
                 && !after.instance().isEmpty()
                 && !before.instance().equals(after.instance())) {
             heartbeats.onProcessChanged();
-            onProcessExited();
+            if (after.isInSameCluster(before)) {
+                // The lease is the cluster's. Without it, a node that is elected as it joins would have it fenced.
+                reconciler.onProcessExit();
+            } else {
+                onProcessExited();
+            }
             reconciler.reset();
             completeness.onRestart(startNanos);
         }
@@ -604,6 +611,10 @@ public final class AgentCore {
      */
     public PeerLeaseResponse onPeerRequest(PeerLeaseRequest request, Predicate<String> isAtHost, long nowNanos) {
         Observation server = lastObservation;
+        // The goal has the address of one node of a primary cluster, and any of them may ask.
+        boolean fromPrimaryCluster = capabilities.protocol().streamed()
+                && goal != null
+                && goal.stamp().primary().equals(request.member());
         return server != null && server.isStandby()
                 ? new PeerLeaseResponse(
                         identity.member(),
@@ -612,19 +623,19 @@ public final class AgentCore {
                         grantor.persistedEpoch(),
                         false,
                         "another agent of " + identity.member() + " is the active agent")
-                : grantor.respond(request, isAtHost, goal, nowNanos);
+                : grantor.respond(request, fromPrimaryCluster ? host -> true : isAtHost, goal, nowNanos);
     }
 
     /**
      * Creates a peer lease request if the lease from the leader is about to expire. Called with each periodic
-     * heartbeat.
+     * heartbeat. An agent on standby needs the lease too, because its node may be elected at any time.
      *
      * @return the request, which must be sent to all {@link Goal#peers} immediately; null if none is needed
      */
     public @Nullable PeerLeaseRequest peerRequest(long nowNanos) {
         Goal currentGoal = goal;
         Observation server = lastObservation;
-        if (currentGoal == null || server == null || server.isStandby()) {
+        if (currentGoal == null || server == null) {
             return null;
         }
         boolean writable = reconciler.state().writableEpoch() == currentGoal.epoch()
@@ -802,6 +813,9 @@ public final class AgentCore {
             requester.clearRounds();
         }
         Observation server = lastObservation;
+        if (server != null && server.node() != null) {
+            fencing.onNodeReached(nowNanos);
+        }
         return server == null || (server.isStandby() && server.state().acceptsCommands())
                 ? null
                 : reconciler.nextStep(server, probes.fullResponseNanos(), goal, nowNanos);

@@ -59,6 +59,11 @@ final class FencingPolicy {
      */
     private long responseDeadlineNanos = Long.MIN_VALUE;
 
+    private boolean nodeReached;
+
+    /** See {@link #onNodeReached}. */
+    private long lateConfirmDeadlineNanos = Long.MIN_VALUE;
+
     private volatile long fenceDeadlineNanos = Long.MIN_VALUE;
 
     /**
@@ -113,6 +118,20 @@ final class FencingPolicy {
         } else if (restarted || server.state() == ServerState.STARTING) {
             responseDeadlineNanos = startNanos + FIRST_RESPONSE_NANOS;
         }
+    }
+
+    /**
+     * Records that the agent has reached a node of an Elasticsearch cluster. Only the first call has an effect.
+     *
+     * <p>An agent that is there in time keeps the deadline of the lease. One that arrives later cannot, and the cluster
+     * has stayed writable without it. The masters do not rely on a cluster's lease while they hear from any of its
+     * nodes, so that agent asks the leader before it fences.
+     */
+    void onNodeReached(long nowNanos) {
+        if (!nodeReached && nowNanos >= unconfirmedFenceNanos()) {
+            lateConfirmDeadlineNanos = nowNanos + AgentTimeouts.nanos(timeouts.confirmTimeoutMillis());
+        }
+        nodeReached = true;
     }
 
     /** Processes a goal that makes this server the primary. */
@@ -178,13 +197,18 @@ final class FencingPolicy {
         boolean timedOut = nowNanos
                 >= (requiresAcks(server)
                         ? inheritedLease().fenceNanos()
-                        : Math.min(confirmDeadlineNanos, crashedLeaseEndNanos) - shorteningNanos);
+                        : Math.max(unconfirmedFenceNanos(), lateConfirmDeadlineNanos));
         // A hung server may resume and write.
         boolean writable = server.state() != ServerState.DEAD && (server.writable() || state.leftWritable());
         return previouslyAdopted && writable && timedOut
                 ? Step.Fence.provisional(
                         knownEpoch, "no leader has confirmed the server as primary since the agent started")
                 : null;
+    }
+
+    /** When the previous agent's lease requires a fence, if the server's commits wait for no acks. */
+    private long unconfirmedFenceNanos() {
+        return Math.min(confirmDeadlineNanos, crashedLeaseEndNanos) - shorteningNanos;
     }
 
     private HandedOverLease inheritedLease() {

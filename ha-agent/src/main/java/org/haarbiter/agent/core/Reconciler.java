@@ -360,6 +360,11 @@ final class Reconciler {
         reset();
     }
 
+    /** Records that the first probe has found a node that is not elected, and for which an inherited lease is moot. */
+    void onStartedOnStandby() {
+        state = EnforcementState.initial(false);
+    }
+
     /** Processes a goal change. A failure under the previous goal does not apply to the new one. */
     void onGoalChanged(Goal goal) {
         retryNanos = Long.MIN_VALUE;

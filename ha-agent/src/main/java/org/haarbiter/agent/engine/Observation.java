@@ -143,6 +143,14 @@ public record Observation(
         return node != null && !node.elected();
     }
 
+    /** True if both observations show nodes of one cluster, which has not had a full restart in between. */
+    public boolean isInSameCluster(Observation other) {
+        return node != null
+                && other.node != null
+                && !node.cluster().isEmpty()
+                && node.cluster().equals(other.node.cluster());
+    }
+
     /** An observation of a server of which only the state is known. */
     public static Observation ofState(ServerState state, String detail, String instance) {
         return new Observation(

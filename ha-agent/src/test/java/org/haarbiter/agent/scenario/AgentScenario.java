@@ -504,16 +504,19 @@ final class AgentScenario {
         int requestEpoch = line.number(line.argument(1, "epoch"), "an epoch");
         boolean writable = true;
         int lease = 3_000;
+        boolean atSource = true;
         for (String arg : line.arguments().subList(2, line.arguments().size())) {
             String[] parts = line.pair(arg);
             switch (parts[0]) {
                 case "writable" -> writable = line.yesOrNo(parts[1], parts[0]);
                 case "lease" -> lease = line.millis(parts[1], "the lease");
-                default -> throw line.error("unknown setting '" + parts[0] + "' (known: writable, lease)");
+                case "at-source" -> atSource = line.yesOrNo(parts[1], parts[0]);
+                default -> throw line.error("unknown setting '" + parts[0] + "' (known: writable, lease, at-source)");
             }
         }
+        boolean isAtHost = atSource;
         PeerLeaseResponse response = agent.onPeerRequest(
-                new PeerLeaseRequest("shop", member, 9, 1, requestEpoch, writable, lease), host -> true, nowNanos);
+                new PeerLeaseRequest("shop", member, 9, 1, requestEpoch, writable, lease), host -> isAtHost, nowNanos);
         print("peer lease for " + member + ": " + (response.granted() ? "granted" : "rejected, " + response.reason()));
     }
 

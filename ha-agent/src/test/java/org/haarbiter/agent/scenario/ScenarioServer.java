@@ -27,7 +27,7 @@ final class ScenarioServer {
             "state, detail, responds, full-response, connected, instance, accepts-reads, writable, source,"
                     + " receiving, applying, stopped, received, applied, rebuilding, sync-replicas, sends-acks, elected-term, lag,"
                     + " max-loss, relay-log, required-acks, commit-wait, cancelled, started-ago, response-age, supported,"
-                    + " rejects-agent";
+                    + " rejects-agent, cluster";
 
     private ServerState state = ServerState.RUNNING;
     private String detail = "";
@@ -53,7 +53,8 @@ final class ScenarioServer {
     private boolean sendsAcks;
     private long lagMillis;
     private boolean rebuilding;
-    private @Nullable ClusterNode node;
+    private long electedTerm = -1;
+    private String cluster = "c";
     private boolean responds = true;
     private boolean fullResponse = true;
     private boolean rejectsAgent;
@@ -98,9 +99,8 @@ final class ScenarioServer {
             case "rebuilding" -> rebuilding = line.yesOrNo(value, setting);
             case "sync-replicas" -> syncReplicas = line.number(value, "a count");
             case "sends-acks" -> sendsAcks = line.yesOrNo(value, setting);
-            case "elected-term" ->
-                node = new ClusterNode(
-                        "n1", line.number(value, "a term; 0 for another node"), "c", new TreeMap<>(), List.of());
+            case "elected-term" -> electedTerm = line.number(value, "a term; 0 for another node");
+            case "cluster" -> cluster = value;
             case "lag" -> lagMillis = value.equals("unknown") ? -1 : line.number(value, "a time in ms, or unknown");
             case "max-loss" ->
                 lostMillis = value.equals("unknown") ? -1 : line.number(value, "a time in ms, or unknown");
@@ -136,6 +136,8 @@ final class ScenarioServer {
     }
 
     Observation current() {
+        ClusterNode node =
+                electedTerm < 0 ? null : new ClusterNode("n1", electedTerm, cluster, new TreeMap<>(), List.of());
         ServerStatus status = new ServerStatus(state, detail, instance(), "server-of-db1", "1", writable);
         if (!supported) {
             return Observation.ofUnsupportedVersion(status, "Its version is too new.");

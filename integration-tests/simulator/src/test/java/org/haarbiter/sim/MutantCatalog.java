@@ -1295,5 +1295,35 @@ final class MutantCatalog {
                     "a server that has started writable is killed while it is the only writer",
                     agent("FencingPolicy"),
                     "&& !primary.isEmpty() && !primary.equals(member)",
+                    ""),
+            scenarioMutant(
+                    "an Elasticsearch agent that starts in time waits for the leader beyond its lease",
+                    agent("FencingPolicy"),
+                    "!nodeReached && nowNanos >= unconfirmedFenceNanos()",
+                    "!nodeReached"),
+            scenarioMutant(
+                    "an Elasticsearch agent that starts late waits for the leader without a limit",
+                    agent("FencingPolicy"),
+                    "nodeReached = true;",
+                    ""),
+            scenarioMutant(
+                    "an Elasticsearch node that starts is killed for an inherited lease",
+                    agent("AgentCore"),
+                    "reconciler.onStartedOnStandby();",
+                    ""),
+            scenarioMutant(
+                    "an Elasticsearch cluster counts as hung although one of its nodes runs",
+                    master("observed/NodeReportAggregator"),
+                    "&& !electedAlive && !anyRunning",
+                    "&& !electedAlive"),
+            scenarioMutant(
+                    "an Elasticsearch cluster keeps its lease across a full restart",
+                    agent("AgentCore"),
+                    "after.isInSameCluster(before)",
+                    "after.node() != null"),
+            scenarioMutant(
+                    "an Elasticsearch backup grants a peer lease to any member",
+                    agent("AgentCore"),
+                    "&& goal.stamp().primary().equals(request.member())",
                     ""));
 }
