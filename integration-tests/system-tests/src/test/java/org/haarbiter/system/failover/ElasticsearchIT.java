@@ -3,13 +3,20 @@ package org.haarbiter.system.failover;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
+import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.cluster.ArbiterApi;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.FailoverRun;
@@ -35,13 +42,19 @@ class ElasticsearchIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final int WRITES = 100;
 
-    /** A node that starts on the same two cores can stall the other nodes for longer than the default probe timeout. */
-    private static final String PROFILE = TestClusterSpec.LONG_LEASE_PROFILE + ", probe-timeout-millis: 8000";
+    /** The writes per second while nodes restart, which takes most of the processor time. */
+    private static final int STEADY_WRITES = 20;
+
+    /** What an agent logs when it blocks its cluster's writes or kills its node. */
+    private static final Pattern INTERVENTION =
+            Pattern.compile("step: fence|fencing before the stop|killing the server");
 
     private static final int MEMBERS = 3;
     private static final String BACKUP_CLUSTER = "elasticsearch-2";
     private static final String PINNED_CLUSTER = "elasticsearch-3";
     private static final String TRAFFIC_CLASS = "marketing";
+
+    private long firstId;
 
     @Test
     void clusterSurvivesNodeFailureAndFailsOverAsUnit() throws IOException, SQLException, InterruptedException {
@@ -50,14 +63,16 @@ class ElasticsearchIT {
         try (TestCluster cluster =
                 TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.ELASTICSEARCH, workDir, false)
                         .withOneMaster()
-                        .withProfile(PROFILE)
+                        .withProfile("normal")
                         .withMembers(MEMBERS))) {
             awaitRecovered(cluster);
             GroupView adopted = currentGroup(cluster);
             ElasticsearchCluster first = (ElasticsearchCluster) cluster.database(adopted.primary());
 
             verifyPinnedTrafficClass(cluster);
-            verifyElectedNodeKill(cluster, first);
+            verifyHarmless(cluster, first, "a kill of the elected node", () -> killElectedNode(cluster, first));
+            verifyHarmless(cluster, first, "a rolling restart", () -> restartAllNodes(cluster, first));
+            verifyHarmless(cluster, first, "a slow restart of an agent", () -> restartActiveAgent(cluster, first));
             assertThat(currentGroup(cluster).epoch()).as("no switch").isEqualTo(adopted.epoch());
 
             FailoverRun.Result switchover =
@@ -169,42 +184,130 @@ class ElasticsearchIT {
         assertThat(result.to()).isNotEqualTo(result.from());
     }
 
-    private static void verifyElectedNodeKill(TestCluster testCluster, ElasticsearchCluster cluster)
+    private interface Event {
+        void run() throws IOException;
+    }
+
+    /** Runs an event under load. The agents must leave it to Elasticsearch. */
+    private void verifyHarmless(TestCluster testCluster, ElasticsearchCluster cluster, String description, Event event)
             throws IOException {
-        ElasticsearchNode elected = cluster.electedMaster();
-        try (WriteWorkload load = WriteWorkload.start(
+        long epoch = currentGroup(testCluster).epoch();
+        List<String> before = interventions(testCluster, cluster);
+        firstId += 100_000;
+        WriteWorkload load = WriteWorkload.start(
                 testCluster.dns().writeTarget(),
-                WriteWorkload.Config.of(4, WRITES)
+                WriteWorkload.Config.of(4, STEADY_WRITES)
+                        .withFirstId(firstId)
                         .withWarmServers(testCluster.servers().addresses())
-                        .withClient(testCluster.servers().dataClient()))) {
-            load.awaitAcknowledged(3 * WRITES, TIMEOUT);
-            elected.kill9();
-            load.awaitAcknowledged(load.history().ids().size() + 3 * WRITES, TIMEOUT);
-            testCluster
-                    .api()
-                    .await(
-                            TestCluster.GROUP,
-                            "reports the exited node, and removes it from DNS",
-                            TIMEOUT,
-                            group -> reportsDeadNode(group, cluster.name(), elected.name())
-                                    && group.dns().state().equals("current")
-                                    && group.dns().desired().stream()
-                                            .noneMatch(name -> name.addresses()
-                                                    .contains(elected.http().host())));
-            elected.restart();
-            awaitAddresses(testCluster, TestCluster.GROUP + "-rw", cluster.name());
-            assertThat(load.findLostWrites(cluster))
-                    .as("acknowledged writes lost")
-                    .isEmpty();
+                        .withClient(testCluster.servers().dataClient()));
+        try (load) {
+            load.awaitAcknowledged(3 * STEADY_WRITES, TIMEOUT);
+            event.run();
+            load.awaitAcknowledged(load.history().ids().size() + 3 * STEADY_WRITES, TIMEOUT);
+        }
+        System.out.println("ELASTICSEARCH: " + description + ": longest write outage "
+                + Math.round(load.history().maxGapMillis()) + " ms, errors " + load.failures());
+        assertThat(interventions(testCluster, cluster))
+                .as("fences and kills in %s", description)
+                .isEqualTo(before);
+        assertThat(load.failures().keySet())
+                .as("write blocks in %s", description)
+                .noneMatch(error -> error.contains("no write index") || error.contains("FORBIDDEN"));
+        assertThat(currentGroup(testCluster).epoch())
+                .as("epoch after %s", description)
+                .isEqualTo(epoch);
+        assertThat(load.findLostWrites(cluster))
+                .as("writes lost in %s", description)
+                .isEmpty();
+    }
+
+    private static List<String> interventions(TestCluster testCluster, ElasticsearchCluster cluster)
+            throws IOException {
+        List<String> lines = new ArrayList<>();
+        for (ElasticsearchNode node : cluster.nodes()) {
+            Path log = testCluster.agents().configFile(node.name()).resolveSibling("log");
+            Files.readAllLines(log).stream().filter(INTERVENTION.asPredicate()).forEach(lines::add);
+        }
+        return lines;
+    }
+
+    private static void killElectedNode(TestCluster testCluster, ElasticsearchCluster cluster) throws IOException {
+        ElasticsearchNode elected = cluster.electedMaster();
+        elected.kill9();
+        testCluster
+                .api()
+                .await(
+                        TestCluster.GROUP,
+                        "reports the exited node, and removes it from DNS",
+                        TIMEOUT,
+                        group -> reportsDeadNode(group, cluster.name(), elected.name())
+                                && group.dns().state().equals("current")
+                                && group.dns().desired().stream()
+                                        .noneMatch(name -> name.addresses()
+                                                .contains(elected.http().host())));
+        elected.restart();
+        awaitAllNodes(testCluster, cluster);
+    }
+
+    /** Restarts each node together with its agent. The elected node goes first, which causes the most elections. */
+    private static void restartAllNodes(TestCluster testCluster, ElasticsearchCluster cluster) throws IOException {
+        List<ElasticsearchNode> remaining = new ArrayList<>(cluster.nodes());
+        while (!remaining.isEmpty()) {
+            ElasticsearchNode node = remaining.remove(Math.max(0, remaining.indexOf(cluster.electedMaster())));
+            ChildProcess agent = testCluster.agent(node.name());
+            node.terminate();
+            agent.terminate();
+            node.awaitExit(TIMEOUT);
+            agent.awaitExit(TIMEOUT);
+            agent.start();
+            node.start();
+            awaitAllNodes(testCluster, cluster);
         }
     }
 
+    /** Starts the elected node's agent again only after the masters have missed it. */
+    private static void restartActiveAgent(TestCluster testCluster, ElasticsearchCluster cluster) throws IOException {
+        ChildProcess agent = testCluster.agent(cluster.electedMaster().name());
+        agent.terminate();
+        agent.awaitExit(TIMEOUT);
+        testCluster
+                .api()
+                .await(
+                        TestCluster.GROUP,
+                        "misses the elected node's agent",
+                        TIMEOUT,
+                        group ->
+                                problems(group, cluster.name()).anyMatch(p -> p.code() == ProblemCode.NO_ELECTED_NODE));
+        agent.start();
+        awaitAllNodes(testCluster, cluster);
+    }
+
+    /** Waits for what docs/how-to/patch-hosts.md requires before the next node is stopped. */
+    private static void awaitAllNodes(TestCluster testCluster, ElasticsearchCluster cluster) throws IOException {
+        cluster.awaitReady(TIMEOUT);
+        cluster.awaitGreen(TIMEOUT);
+        Set<ProblemCode> missing =
+                Set.of(ProblemCode.NO_ELECTED_NODE, ProblemCode.AGENT_UNREACHABLE, ProblemCode.CLUSTER_NODE_UNHEALTHY);
+        testCluster
+                .api()
+                .await(
+                        TestCluster.GROUP,
+                        "has all nodes and agents of " + cluster.name(),
+                        TIMEOUT,
+                        group -> problems(group, cluster.name()).noneMatch(p -> missing.contains(p.code())));
+        awaitAddresses(testCluster, TestCluster.GROUP + "-rw", cluster.name());
+    }
+
     private static boolean reportsDeadNode(GroupView group, String member, String node) {
+        return problems(group, member)
+                .anyMatch(p -> p.code() == ProblemCode.CLUSTER_NODE_UNHEALTHY
+                        && p.message().contains(node + " is dead"));
+    }
+
+    private static Stream<Problem> problems(GroupView group, String member) {
         return group.members().stream()
                 .filter(m -> m.name().equals(member))
                 .map(MemberView::problems)
-                .anyMatch(problems -> problems.stream()
-                        .anyMatch(p -> p.code() == ProblemCode.CLUSTER_NODE_UNHEALTHY
-                                && p.message().contains(node + " is dead")));
+                .flatMap(List::stream);
     }
 }
