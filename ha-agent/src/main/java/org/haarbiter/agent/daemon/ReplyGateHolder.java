@@ -220,7 +220,10 @@ final class ReplyGateHolder {
     static boolean shut(HostPort address, List<InetSocketAddress> listeners) {
         try (ConnectionReset connections = new ConnectionReset(address)) {
             InetSocketAddress local = resolve(address);
-            if (listeners.isEmpty() || !listeners.stream().allMatch(listener -> canDiscard(local, listener)) || !canGate(local) || connections.unavailable() != null) {
+            if (listeners.isEmpty()
+                    || !listeners.stream().allMatch(listener -> canDiscard(local, listener))
+                    || !canGate(local)
+                    || connections.unavailable() != null) {
                 return false;
             }
             ReplyGate.shut(local, listeners);
@@ -313,7 +316,8 @@ final class ReplyGateHolder {
     private void installIfMissing(ReplyGate.Timeouts desired) {
         ReplyGate installed = gate;
         if (installed != null && ReplyGate.isAbsent(installed.server())) {
-            LOG.warn("the nftables table for {} was deleted or replaced, probably by a reload of the firewall", address);
+            LOG.warn(
+                    "the nftables table for {} was deleted or replaced, probably by a reload of the firewall", address);
             endRenewals();
         }
         if (gate == null) {

@@ -1,7 +1,5 @@
 package org.haarbiter.master.daemon;
 
-import org.haarbiter.master.core.observed.Nanos;
-import org.haarbiter.common.model.Leases;
 import io.prometheus.client.CollectorRegistry;
 import io.prometheus.client.Counter;
 import io.prometheus.client.Gauge;
@@ -14,12 +12,14 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import org.haarbiter.common.model.DataLoss;
+import org.haarbiter.common.model.Leases;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.endpoints.CheckedEndpoint;
 import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.haarbiter.master.core.endpoints.EndpointWeights;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.adoption.AdoptionCheck;
 import org.haarbiter.master.core.rules.failover.Readiness;
