@@ -18,8 +18,9 @@ Needs root: each host is a network namespace with its own disks. Timelines, and 
   --leader m1|m2|m3        The leader at the start of each episode. They are in the north, south and west.
                            A list such as m1,m3 names one for each episode in turn.
   --episode FAULT,...      Run this episode instead of random ones; may be repeated. A fault is KIND:TARGET@START+SECONDS:
-                             KIND     kill, hang, pause, power-off, restart, shutdown, disk-full, kill-agent, switchover,
-                                      isolate, drop-inbound, drop-outbound, cut-members, cut-masters, cut-link or packet-loss
+                             KIND     kill, hang, pause, power-off, restart, shutdown, disk-full, kill-agent, restart-agent,
+                                      switchover, isolate, drop-inbound, drop-outbound, cut-members, cut-masters, cut-link
+                                      or packet-loss
                              TARGET   primary, replica1 to replica3, leader, follower, site (the primary's), other-site
                                       or third-site
                              START    seconds into the episode; or settled, once the sync set has dropped the hosts that stay lost

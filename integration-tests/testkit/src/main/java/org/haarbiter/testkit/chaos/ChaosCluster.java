@@ -145,6 +145,7 @@ final class ChaosCluster implements AutoCloseable {
                 host(name).killAgent();
                 yield () -> {};
             }
+            case RESTART_AGENT -> host(name).stopAgent();
             case SWITCHOVER -> {
                 requestSwitchover(notes);
                 yield () -> {};

@@ -22,6 +22,9 @@ final class EpisodeGenerator implements Supplier<EpisodeGenerator.Episode> {
      */
     private static final List<Long> DURATIONS_MILLIS = List.of(200L, 600L, 2_000L, 4_000L, 7_000L, 13_000L);
 
+    /** From an immediate start to that of a JVM on a starved host. */
+    private static final List<Long> AGENT_START_MILLIS = List.of(0L, 2_000L, 4_000L, 7_000L, 10_000L);
+
     /** The upper bounds of the gap to the next fault: the failover after a kill, that after a hang, and a lease. */
     private static final List<Long> GAPS_MILLIS = List.of(150L, 600L, 4_000L);
 
@@ -94,11 +97,9 @@ final class EpisodeGenerator implements Supplier<EpisodeGenerator.Episode> {
                 .flatMap(candidate -> Collections.nCopies(candidate.weight, candidate).stream())
                 .toList());
         boolean permanent = kind.isTotalFailure() && random.nextInt(100) < PERMANENT_PERCENT;
+        List<Long> durations = kind == Kind.RESTART_AGENT ? AGENT_START_MILLIS : DURATIONS_MILLIS;
         return new ScheduledFault(
-                kind,
-                target,
-                startMillis,
-                kind.isInstant() ? 0 : permanent ? ScheduledFault.NEVER : pick(DURATIONS_MILLIS));
+                kind, target, startMillis, kind.isInstant() ? 0 : permanent ? ScheduledFault.NEVER : pick(durations));
     }
 
     private <T> T pick(List<T> choices) {

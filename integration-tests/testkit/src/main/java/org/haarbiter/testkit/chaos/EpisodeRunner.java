@@ -33,6 +33,7 @@ import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.api.SiteLossView.GroupForecast;
 import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.common.api.WhyView;
+import org.haarbiter.common.model.Leases;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Severity;
@@ -80,6 +81,9 @@ final class EpisodeRunner {
 
     /** The default of {@code redis.max-lag-millis}. */
     private static final long REDIS_MAX_LOSS_MILLIS = 10_000;
+
+    /** With the default lease. */
+    private static final Duration RESTART_LEASE = Duration.ofMillis(Leases.restartMillis(3_000));
 
     private final ChaosCluster chaos;
     private final TestCluster cluster;
@@ -212,9 +216,13 @@ final class EpisodeRunner {
                 BackgroundJobs jobs = new BackgroundJobs(cluster, options)) {
             clients.awaitMoreWrites(WARM_UP_WRITES, START_TIMEOUT);
             banks.awaitCommits(WARM_UP_WRITES, START_TIMEOUT);
+            List<String> earlierFailures = clients.failuresThroughDns();
             timeline.start();
             runConcurrently(faults, fault -> () -> inject(fault));
             awaitRecovery(clients);
+            if (onlyRestartsAgents()) {
+                checkUndisturbed(clients, earlierFailures, serverPids);
+            }
             notes.addAll(jobs.finish());
             outageMillis = timeline.finish(clients.acks());
             if (violations.isEmpty() && unhealed.isEmpty()) {
@@ -257,7 +265,11 @@ final class EpisodeRunner {
                 && faults.get(0).kind() == ScheduledFault.Kind.ISOLATE;
         addFirst(
                 Kind.STALE_READ,
-                verifier.staleReads(history, cutOffRedis ? faults.get(0).durationMillis() : 0));
+                verifier.staleReads(
+                        history,
+                        cutOffRedis
+                                ? faults.get(0).durationMillis()
+                                : restartLease().toMillis()));
         if (soak != null && after != null) {
             violations.addAll(soak.record(
                     faults.get(0),
@@ -292,6 +304,43 @@ final class EpisodeRunner {
                         String.valueOf(cluster.api().why(TestCluster.GROUP))),
                 timeline.draw(cluster.servers().group().servers(), clients.acks(), history.lost(), switches),
                 violations.isEmpty() && !awaitsOperator && faults.stream().noneMatch(ScheduledFault::isPermanent));
+    }
+
+    private boolean onlyRestartsAgents() {
+        return faults.stream().allMatch(fault -> fault.kind() == ScheduledFault.Kind.RESTART_AGENT);
+    }
+
+    private void checkUndisturbed(SiteClients clients, List<String> earlierFailures, List<Long> serverPids) {
+        List<String> costs = new ArrayList<>(clients.failuresThroughDns());
+        costs.removeAll(earlierFailures);
+        // No agent takes part in a DNS lookup, whose short timeout a busy machine can exceed.
+        costs.removeIf(failure -> failure.endsWith("Receive timed out"));
+        GroupView group = cluster.api().group(TestCluster.GROUP);
+        if (group != null && group.epoch() != before.epoch()) {
+            costs.add("a switch");
+        }
+        if (!chaos.serverPids().equals(serverPids)) {
+            costs.add("the restart of a server");
+        }
+        if (!costs.isEmpty()) {
+            violations.add(new Violation(Kind.DISRUPTED, "the restart of an agent has caused " + costs));
+        }
+    }
+
+    /**
+     * How long a primary that another fault hits during its agent's restart may stay unfenced, and delay its failover.
+     * Zero if no primary has had a restart lease in this episode.
+     */
+    private Duration restartLease() {
+        Set<String> primaries = new TreeSet<>(Set.of(before.primary()));
+        cluster.api().recentSwitches(TestCluster.GROUP).stream()
+                .filter(view -> view.epoch() > before.epoch())
+                .forEach(view -> primaries.add(view.to()));
+        return !onlyRestartsAgents()
+                        && primaries.stream()
+                                .anyMatch(name -> faultsOf(name).contains(ScheduledFault.Kind.RESTART_AGENT))
+                ? RESTART_LEASE
+                : Duration.ZERO;
     }
 
     private static boolean isCoolingDown(GroupView group) {
@@ -497,7 +546,8 @@ final class EpisodeRunner {
 
     private boolean writesResume(SiteClients clients, Duration timeout) {
         long nanos = System.nanoTime() + (soak == null ? SETTLING_TIME : SOAK_SETTLING_TIME).toNanos();
-        return Polling.becomesTrue(timeout, POLL_INTERVAL, () -> clients.wroteThroughDnsSince(nanos));
+        return Polling.becomesTrue(
+                timeout.plus(restartLease()), POLL_INTERVAL, () -> clients.wroteThroughDnsSince(nanos));
     }
 
     /**
@@ -628,15 +678,16 @@ final class EpisodeRunner {
                 .filter(id -> lossless || (waitProtects && clients.waitedForReplica(id)))
                 .toList();
         long lossMillis = WriteChecks.longestLossMillis(clients.acks(), lost);
+        long maxLossMillis = Math.max(REDIS_MAX_LOSS_MILLIS, restartLease().toMillis());
         if (!forbidden.isEmpty()) {
             violations.add(new Violation(
                     Kind.LOST,
                     forbidden.size() + (lossless ? " acknowledged writes" : " writes that WAIT confirmed")
                             + " are missing on the last primary, such as " + forbidden.get(0)));
-        } else if (lossMillis > REDIS_MAX_LOSS_MILLIS) {
+        } else if (lossMillis > maxLossMillis) {
             violations.add(new Violation(
                     Kind.LOST,
-                    "the writes of " + lossMillis + " ms are lost (must be at most " + REDIS_MAX_LOSS_MILLIS + " ms)"));
+                    "the writes of " + lossMillis + " ms are lost (must be at most " + maxLossMillis + " ms)"));
         }
         clients.acks().stream()
                 .filter(ack -> lost.contains(ack.id()))

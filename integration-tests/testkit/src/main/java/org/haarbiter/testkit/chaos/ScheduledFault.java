@@ -40,6 +40,7 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
         SHUTDOWN(2),
         DISK_FULL(2),
         KILL_AGENT(1),
+        RESTART_AGENT(9),
         SWITCHOVER(3),
         ISOLATE(2),
         DROP_INBOUND(1),
@@ -80,7 +81,7 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
             return switch (this) {
                 case SWITCHOVER -> target == Target.PRIMARY;
                 case CUT_LINK -> target == Target.SITE;
-                case KILL_AGENT, SHUTDOWN, DISK_FULL -> target.memberIndex >= 0;
+                case KILL_AGENT, RESTART_AGENT, SHUTDOWN, DISK_FULL -> target.memberIndex >= 0;
                 case KILL, HANG, RESTART, PAUSE -> !target.isSite();
                 case POWER_OFF, ISOLATE, DROP_INBOUND, DROP_OUTBOUND, CUT_MEMBERS, CUT_MASTERS, PACKET_LOSS -> true;
             };
@@ -166,6 +167,7 @@ record ScheduledFault(Kind kind, Target target, long startMillis, long durationM
         return target == Target.LEADER
                 || target == Target.FOLLOWER
                 || kind == Kind.KILL_AGENT
+                || kind == Kind.RESTART_AGENT
                 || kind == Kind.SWITCHOVER
                 || kind == Kind.CUT_MASTERS;
     }

@@ -28,6 +28,9 @@ final class SupervisedHost {
     /** The exit codes of a server that restarts after a clone, or that its agent has killed to fence it. */
     private static final Set<Integer> AGENT_CAUSED_EXITS = Set.of(16, 128 + 9);
 
+    /** The exit codes of an agent that has stopped gracefully. The stop hook does nothing after them. */
+    private static final Set<Integer> GRACEFUL_EXITS = Set.of(0, 128 + 15);
+
     /** A process and its restart policy. */
     private static final class Service {
         final ChildProcess process;
@@ -130,15 +133,17 @@ final class SupervisedHost {
         if (service.exitedPid != pid) {
             service.exitedPid = pid;
             service.exitedNanos = System.nanoTime();
-            service.hookDue = true;
             int exitCode = service.process.exitCode();
+            service.hookDue = service != agent || !GRACEFUL_EXITS.contains(exitCode);
             boolean expected = AGENT_CAUSED_EXITS.contains(exitCode) || fullDisks > 0 || pid == fullDiskPid;
             if (pid != service.stoppedPid && !(isServer && expected)) {
                 unexpectedExits.add(
                         (service == agent ? "the agent of " : "") + node.name() + " exited with " + exitCode);
             }
         }
-        if (service.holds > 0 || System.nanoTime() - service.exitedNanos < service.restartNanos) {
+        // A stop hook does not wait for the next start.
+        boolean held = service.holds > 0 && !(service == agent && service.hookDue);
+        if (held || System.nanoTime() - service.exitedNanos < service.restartNanos) {
             return;
         }
         if (service.hook != null && service.hookDue) {
@@ -165,20 +170,26 @@ final class SupervisedHost {
     /** Kills the server or master, and keeps it down. */
     synchronized Closeable kill() {
         killProcess(main);
-        return keepDown();
+        return keepDown(main);
     }
 
     /** Sends SIGTERM to the server without the unit's stop command, as in a container, and keeps it down. */
     synchronized Closeable shutDown() {
         restart();
-        return keepDown();
+        return keepDown(main);
     }
 
-    private Closeable keepDown() {
-        main.holds++;
+    /** Sends SIGTERM to the agent, and keeps it down. */
+    synchronized Closeable stopAgent() {
+        terminate(Objects.requireNonNull(agent));
+        return keepDown(agent);
+    }
+
+    private Closeable keepDown(Service service) {
+        service.holds++;
         return () -> {
             synchronized (this) {
-                main.holds--;
+                service.holds--;
             }
         };
     }
@@ -209,8 +220,12 @@ final class SupervisedHost {
 
     /** Begins a clean restart of the server or master. */
     synchronized void restart() {
-        main.stoppedPid = main.process.pid();
-        main.process.terminate();
+        terminate(main);
+    }
+
+    private static void terminate(Service service) {
+        service.stoppedPid = service.process.pid();
+        service.process.terminate();
     }
 
     /**

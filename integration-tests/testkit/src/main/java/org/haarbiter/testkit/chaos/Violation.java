@@ -16,6 +16,7 @@ record Violation(Kind kind, String message) {
         DEGRADED,
         REBUILT,
         DELAYED,
+        DISRUPTED,
         KILLED,
         CRASHED,
         ERROR

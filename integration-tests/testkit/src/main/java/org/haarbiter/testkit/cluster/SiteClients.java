@@ -249,8 +249,19 @@ public final class SiteClients implements AutoCloseable {
 
     /** The errors that the clients encountered, for diagnostics. */
     public List<String> failures() {
+        return failures(writeClients);
+    }
+
+    /** The same for the clients of the DNS name. The others also try the replicas, which reject them. */
+    public List<String> failuresThroughDns() {
+        return failures(writeClients.stream()
+                .filter(client -> client.target() instanceof WriteWorkload.DnsName)
+                .toList());
+    }
+
+    private List<String> failures(List<WriteClient> writers) {
         List<String> failures = new ArrayList<>();
-        writeClients.forEach(w -> w.workload()
+        writers.forEach(w -> w.workload()
                 .failures()
                 .forEach((failure, count) -> failures.add(w.name() + ": " + count + " x " + failure)));
         readClients.forEach((site, workload) -> failures.add(site + ": last failed read: " + workload.lastFailure()));

@@ -31,6 +31,15 @@ class EpisodesTest {
         assertThat(draw(1).stream().map(Episode::sites).distinct()).hasSize(2 + 3 + 4 + 3);
     }
 
+    /** Half an hour has about 50 episodes. */
+    @Test
+    void fiftyEpisodesRestartADozenAgents() {
+        assertThat(draw(1).stream().flatMap(episode -> episode.faults().stream()))
+                .filteredOn(fault -> fault.kind() == ScheduledFault.Kind.RESTART_AGENT)
+                .hasSizeGreaterThan(12 * 1_000 / 50)
+                .allMatch(fault -> fault.durationMillis() <= 10_000);
+    }
+
     @ParameterizedTest
     @CsvSource({
         "kill:primary, KIND:TARGET",
