@@ -218,7 +218,7 @@ final class MutantCatalog {
                     "if (cause != null) {"),
             claimMutant(
                     "the promotion of a lagging replica claims no loss",
-                    "DataLoss.bounded(policy.maxLagMillis()) : DataLoss.UNKNOWN",
+                    "DataLoss.bounded(snapshot.lossBound().maxLagMillis()) : DataLoss.UNKNOWN",
                     "DataLoss.NONE : DataLoss.NONE"),
             mutant(
                     Script.LAGGING_CANDIDATE_RETURNS,
@@ -1074,8 +1074,8 @@ final class MutantCatalog {
             scenarioMutant(
                     "a replica beyond the lag limit of a bounded group is promoted",
                     master("observed/LossBound"),
-                    "if (policy.maxLagMillis() > 0\n",
-                    "if (policy.maxLagMillis() < 0\n"),
+                    "if (maxLagMillis > 0\n",
+                    "if (maxLagMillis < 0\n"),
             scenarioMutant(
                     "the agent restores the required acks before the drift is logged",
                     agent("AckTracker"),

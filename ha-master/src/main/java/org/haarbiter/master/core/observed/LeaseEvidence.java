@@ -40,7 +40,7 @@ public final class LeaseEvidence {
     }
 
     /** How much longer than an ordinary lease the member's may be. */
-    private long restartNanos(String member) {
+    long restartNanos(String member) {
         Group group = snapshot.group();
         return group != null
                         && member.equals(group.primary())
@@ -50,7 +50,7 @@ public final class LeaseEvidence {
     }
 
     /** As {@link #leaseEndNanos}, without a restart lease. Model rule: {@code NEW_LEADER_WAITS}. */
-    long ordinaryLeaseEndNanos(String member) {
+    private long ordinaryLeaseEndNanos(String member) {
         Long grantedNanos = snapshot.observations().leases().grantedNanos(member);
         long electedNanos = snapshot.leadership().leaderSinceNanos();
         long lastGrantNanos = grantedNanos == null ? electedNanos : Math.max(grantedNanos, electedNanos);

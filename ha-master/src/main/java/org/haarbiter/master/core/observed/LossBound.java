@@ -43,15 +43,15 @@ public final class LossBound {
         }
         long caughtUpNanos = snapshot.positions().lagStartNanos(candidate.received());
         long writesEndNanos = lastPossibleWriteNanos() + delayNanos;
-        if (policy.maxLagMillis() > 0
-                && (caughtUpNanos == Long.MIN_VALUE
-                        || writesEndNanos - caughtUpNanos > Nanos.ofMillis(policy.maxLagMillis()))) {
+        long maxLagMillis = maxLagMillis();
+        if (maxLagMillis > 0
+                && (caughtUpNanos == Long.MIN_VALUE || writesEndNanos - caughtUpNanos > Nanos.ofMillis(maxLagMillis))) {
             return member
                     + (caughtUpNanos == Long.MIN_VALUE
                             ? " was never seen caught up with the primary"
                             : " may be missing the writes of the last "
                                     + DurationFormat.format((writesEndNanos - caughtUpNanos) / 1_000_000))
-                    + " (the limit is " + policy.maxLagMillis() + " ms)";
+                    + " (the limit is " + maxLagMillis + " ms)";
         }
         long missing = newest.countAheadOf(candidate.received());
         return policy.maxLagTransactions() > 0 && missing > policy.maxLagTransactions()
@@ -59,6 +59,16 @@ public final class LossBound {
                         + snapshot.adopted().protocol().unit() + " that the primary reported (the limit is "
                         + policy.maxLagTransactions() + ")"
                 : null;
+    }
+
+    /**
+     * The longest period of writes that a candidate may lack, in ms; 0 for no limit. A primary may write for a whole
+     * restart lease without a report. If it fails meanwhile, the policy's limit alone would rule out every replica.
+     */
+    public long maxLagMillis() {
+        Group group = snapshot.adopted();
+        long limitMillis = group.policy().maxLagMillis();
+        return limitMillis > 0 ? limitMillis + leases.restartNanos(group.primary()) / 1_000_000 : 0;
     }
 
     /** The latest time at which the primary may have accepted writes, including unreported ones. */
@@ -106,13 +116,10 @@ public final class LossBound {
                 : reportedNanos;
     }
 
-    /**
-     * When the primary's last lease ends or has ended. One from its peers counts until a failover has ended it. A restart
-     * lease counts as an ordinary one, as the documentation says: its 20 s would rule out every replica of a host that
-     * is shut down after its agent, whereas a running host's next agent uses only what its start has taken.
-     */
+    /** When the primary's last lease ends or has ended. One from its peers counts until a failover has ended it. */
     private long lastLeaseEndNanos() {
-        long endNanos = leases.ordinaryLeaseEndNanos(snapshot.adopted().primary());
+        String primary = snapshot.adopted().primary();
+        long endNanos = leases.leaseEndNanos(primary);
         if (!(snapshot.adopted().phase() instanceof Phase.Sealing)) {
             // Counting only reported grants would allow a failover at the end of a long network outage of the whole
             // group, or from a server whose agent was stopped long ago.
@@ -122,7 +129,9 @@ public final class LossBound {
         return Math.max(
                 Math.min(
                         endNanos,
-                        snapshot.phaseSinceNanos() + snapshot.settings().leaseWaitNanos()),
+                        snapshot.phaseSinceNanos()
+                                + snapshot.settings().leaseWaitNanos()
+                                + leases.restartNanos(primary)),
                 leases.peerLeaseExpired() ? leases.peerLeaseEndNanos() : snapshot.nowNanos());
     }
 

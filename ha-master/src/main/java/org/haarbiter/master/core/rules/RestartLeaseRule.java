@@ -33,9 +33,9 @@ final class RestartLeaseRule {
         long loggedNanos = Math.max(
                 snapshot.observations().leases().restartLoggedNanos() + 1,
                 snapshot.leadership().leaderSinceNanos());
-        boolean current = reportedId == 0
-                ? snapshot.probedAfter(loggedNanos, primary)
-                : primary.report().writableEpoch() == group.epoch();
+        // If the server has failed during the restart, its failover needs the lease's higher lag limit.
+        boolean current = primary.report().writableEpoch() == group.epoch()
+                && (reportedId != 0 || snapshot.probedAfter(loggedNanos, primary));
         return current
                 ? new Fire(
                         new RestartLeaseChanged(group.name(), group.epoch(), reportedId, snapshot.timestampMillis()),

@@ -142,7 +142,7 @@ public final class ProofBuilder {
         Policy policy = snapshot.adopted().policy();
         boolean bounded =
                 policy.durability() == Durability.BOUNDED && basis != Basis.OPERATOR && !hasBrokenLog(snapshot);
-        DataLoss limit = bounded ? DataLoss.bounded(policy.maxLagMillis()) : DataLoss.UNKNOWN;
+        DataLoss limit = bounded ? DataLoss.bounded(snapshot.lossBound().maxLagMillis()) : DataLoss.UNKNOWN;
         ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
         Position missing = primary == null ? null : primary.received().minus(candidate.received());
         return missing == null || missing.isEmpty()
