@@ -202,14 +202,6 @@ class VirtualIpIT {
     void stopWithoutSwitchoverLeavesAddressesAndStopHookRemovesThem() throws Exception {
         DatabaseServer primary = primary();
         ChildProcess agent = cluster().agent(primary.name());
-        // An agent that stops within a lease of the promotion fences its server.
-        cluster()
-                .api()
-                .await(
-                        GROUP,
-                        "has been steady for a lease",
-                        TIMEOUT,
-                        group -> group.phaseMillis() > TestClusterSpec.LONG_LEASE_MILLIS);
         assertThat(HactlRunner.capture(cluster(), "pause", GROUP, "--reason", "a test")
                         .exitCode())
                 .isZero();

@@ -184,7 +184,7 @@ class FormatUpgradeIT {
                     .isZero();
         }
 
-        /** An agent that enabled writes less than a lease ago would fence its server before stopping. */
+        /** Without a leader, an agent that stops within a lease of enabling writes fences its server. */
         private void awaitFullLease() {
             int writes = WRITES * (TestClusterSpec.LONG_LEASE_MILLIS / 1_000 + 2);
             load.awaitAcknowledged(load.history().ids().size() + writes, TIMEOUT.multipliedBy(2));

@@ -116,7 +116,7 @@ class PackagesIT {
                             .withWarmServers(cluster.servers().addresses())
                             .withHost(cluster.topology().clientHost()));
             try (load) {
-                // An agent that enabled writes less than a lease ago would fence its server before stopping.
+                // Without a leader, an agent that stops within a lease of enabling writes fences its server.
                 load.awaitAcknowledged(WRITES * (TestClusterSpec.LONG_LEASE_MILLIS / 1_000 + 2), TIMEOUT);
                 root.install(debs);
                 assertThat(root.resolve("etc/passwd")).content().contains("ha-arbiter:");

@@ -62,8 +62,7 @@ class SystemdIT {
                 client = host.command(script("write.sh"))
                         .redirectOutput(writes.toFile())
                         .start();
-                // An agent that enabled writes less than a lease ago would fence its server before stopping.
-                awaitWriteAfter(writes, now() + LEASE_MILLIS + 1_000);
+                awaitWriteAfter(writes, now());
 
                 long restartedAt = now();
                 host.runChecked("systemctl restart ha-agent@db1");
@@ -171,8 +170,7 @@ class SystemdIT {
                             .withHost(cluster.topology().clientHost()));
             try (load;
                     FakeSystemd systemd = new FakeSystemd(primary.name(), settings, workDir.resolve("systemd"))) {
-                // An agent that enabled writes less than a lease ago would fence its server before stopping.
-                load.awaitAcknowledged(WRITES * (TestClusterSpec.LONG_LEASE_MILLIS / 1_000 + 2), TIMEOUT);
+                load.awaitAcknowledged(WRITES, TIMEOUT);
                 assertThat(agentLossProtection(cluster)).contains("not fenced in time", "no service manager fences it");
                 verifyUpgradeFailsNoWrite(cluster, load, systemd, primary);
                 verifyHungAgentFencesServer(cluster, load, systemd, primary);

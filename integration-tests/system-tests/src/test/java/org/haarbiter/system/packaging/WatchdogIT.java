@@ -83,8 +83,6 @@ class WatchdogIT {
                 watchdog.start();
                 awaitGuarded(cluster);
 
-                // An agent that enabled writes less than a lease ago would fence its server before stopping.
-                Thread.sleep(TestClusterSpec.LONG_LEASE_MILLIS);
                 agent.terminate();
                 agent.awaitExit(TIMEOUT);
                 Polling.await("the watchdog sees the stop", TIMEOUT)
