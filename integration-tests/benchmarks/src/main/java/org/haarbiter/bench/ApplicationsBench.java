@@ -211,7 +211,9 @@ public final class ApplicationsBench implements Callable<Integer> {
         try (HaproxyServer haproxy = new HaproxyServer(
                 cluster.spec().workDir().resolve("haproxy"),
                 cluster.haproxySample(
-                        new HostPort("127.0.0.1", HAPROXY_PORT), new HostPort("127.0.0.1", HAPROXY_PORT + 1)),
+                        new HostPort("127.0.0.1", HAPROXY_PORT),
+                        new HostPort("127.0.0.1", HAPROXY_PORT + 1),
+                        HAPROXY_PORT + 2),
                 host)) {
             haproxy.start();
             System.out.printf(

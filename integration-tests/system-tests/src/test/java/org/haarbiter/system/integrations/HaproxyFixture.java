@@ -24,6 +24,7 @@ import org.haarbiter.testkit.server.TestAccount;
 /** A real HAProxy with conf/routing/haproxy.cfg in front of a group of three SQL servers. Not thread-safe. */
 final class HaproxyFixture implements AutoCloseable {
     static final String WRITE_BACKEND = "orders-write";
+    static final String AGENTS_BACKEND = "orders-agents";
     static final String READ_BACKEND = "orders-read";
 
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -37,7 +38,11 @@ final class HaproxyFixture implements AutoCloseable {
         readFrontend = FreeEndpoint.at("127.0.0.1");
         haproxy = new HaproxyServer(
                 cluster.spec().workDir().resolve("haproxy"),
-                cluster.haproxySample(writeFrontend, readFrontend).replace("max-lag=5s", "max-lag=1s"),
+                cluster.haproxySample(
+                                writeFrontend,
+                                readFrontend,
+                                FreeEndpoint.at("127.0.0.1").port())
+                        .replace("max-lag=5s", "max-lag=1s"),
                 Host.local());
         haproxy.start();
     }
@@ -77,11 +82,21 @@ final class HaproxyFixture implements AutoCloseable {
 
     /** The {@code server_id} of the server that a new connection to this frontend reaches. */
     static long serverId(HostPort frontend) throws SQLException {
-        try (Connection connection = DriverManager.getConnection(
-                        "jdbc:mysql://" + frontend + "/?sslMode=DISABLED&allowPublicKeyRetrieval=true",
-                        TestAccount.ROOT.user(),
-                        TestAccount.ROOT.password());
-                Statement statement = connection.createStatement();
+        try (Connection connection = connect(frontend)) {
+            return serverId(connection);
+        }
+    }
+
+    static Connection connect(HostPort frontend) throws SQLException {
+        return DriverManager.getConnection(
+                "jdbc:mysql://" + frontend + "/?sslMode=DISABLED&allowPublicKeyRetrieval=true&socketTimeout="
+                        + TIMEOUT.toMillis(),
+                TestAccount.ROOT.user(),
+                TestAccount.ROOT.password());
+    }
+
+    static long serverId(Connection connection) throws SQLException {
+        try (Statement statement = connection.createStatement();
                 ResultSet row = statement.executeQuery("SELECT @@server_id")) {
             row.next();
             return row.getLong(1);

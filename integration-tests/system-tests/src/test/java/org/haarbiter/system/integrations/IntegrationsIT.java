@@ -1,10 +1,12 @@
 package org.haarbiter.system.integrations;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.net.SocketTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -129,6 +131,64 @@ class IntegrationsIT {
             statement.execute("UNLOCK TABLES");
             haproxy.awaitUp(HaproxyFixture.READ_BACKEND, replicas);
         }
+    }
+
+    @Test
+    @Order(3)
+    void haproxyKeepsPrimaryWhileItsAgentRestarts() throws Exception {
+        List<String> primary = List.of(cluster.awaitSteady(TIMEOUT).name());
+        ChildProcess agent = cluster.agent(primary.get(0));
+        haproxy.awaitUp(HaproxyFixture.WRITE_BACKEND, primary);
+        try (Connection session = HaproxyFixture.connect(haproxy.writeFrontend)) {
+            long serverId = HaproxyFixture.serverId(session);
+            agent.terminate();
+            agent.awaitExit(TIMEOUT);
+            long startNanos = System.nanoTime() + Duration.ofSeconds(10).toNanos();
+            haproxy.awaitUp(HaproxyFixture.AGENTS_BACKEND, List.of());
+            while (System.nanoTime() - startNanos < 0) {
+                assertThat(HaproxyFixture.serverId(haproxy.writeFrontend)).isEqualTo(serverId);
+                Thread.sleep(100);
+            }
+            agent.start();
+            haproxy.awaitUp(HaproxyFixture.AGENTS_BACKEND, primary);
+            assertThat(HaproxyFixture.serverId(session)).isEqualTo(serverId);
+        }
+        cluster.recover(TIMEOUT);
+    }
+
+    @Test
+    @Order(3)
+    void haproxyFollowsSwitchoverAndClosesSessionsOfLostHost() throws Exception {
+        SqlServer first = cluster.awaitSteady(TIMEOUT);
+        haproxy.awaitUp(HaproxyFixture.WRITE_BACKEND, List.of(first.name()));
+        AtomicBoolean stop = new AtomicBoolean();
+        FutureTask<Long> polls = new FutureTask<>(() -> haproxy.pollWriteBackend(stop));
+        new Thread(polls, "poll-haproxy").start();
+        try {
+            cluster.switchOver("", "a test");
+            cluster.recover(TIMEOUT);
+            SqlServer lost = cluster.awaitSteady(TIMEOUT);
+            assertThat(lost).isNotSameAs(first);
+            haproxy.awaitUp(HaproxyFixture.WRITE_BACKEND, List.of(lost.name()));
+            try (Connection session = HaproxyFixture.connect(haproxy.writeFrontend)) {
+                // Like a lost host, these processes neither respond nor close a connection.
+                cluster.agent(lost.name()).freeze();
+                lost.freeze();
+                assertThatThrownBy(() -> HaproxyFixture.serverId(session))
+                        .rootCause()
+                        .isNotInstanceOf(SocketTimeoutException.class);
+                String successor = cluster.awaitSteady(TIMEOUT).name();
+                assertThat(successor).isNotEqualTo(lost.name());
+                haproxy.awaitUp(HaproxyFixture.WRITE_BACKEND, List.of(successor));
+            } finally {
+                lost.thaw();
+                cluster.agent(lost.name()).thaw();
+            }
+            cluster.recover(TIMEOUT);
+        } finally {
+            stop.set(true);
+        }
+        assertThat(polls.get()).as("polls of HAProxy's write backend").isPositive();
     }
 
     @Test

@@ -340,17 +340,21 @@ public final class TestCluster implements AutoCloseable {
     }
 
     /** The text of {@code conf/routing/haproxy.cfg} for the main group, which must have three SQL servers. */
-    public String haproxySample(HostPort writeFrontend, HostPort readFrontend) throws IOException {
+    public String haproxySample(HostPort writeFrontend, HostPort readFrontend, int checkPort) throws IOException {
         String text = Files.readString(Checkout.root().resolve("conf/routing/haproxy.cfg"))
+                .replace("3308", String.valueOf(checkPort))
                 .replace("10.0.1.5:3306", writeFrontend.toString())
                 .replace("10.0.1.5:3307", readFrontend.toString());
         int number = 0;
         for (SqlServer server : servers.sqlGroup().servers()) {
             number++;
+            String address = "10.0.1.2" + number + ":3306";
             text = text.replace(
-                    "server orders-" + number + " 10.0.1.2" + number + ":3306 check port 9201",
-                    "server " + server.name() + " " + server.address() + " check port "
-                            + agents.healthAddress(server).port());
+                            address + " check port 9201",
+                            address + " check port "
+                                    + agents.healthAddress(server).port())
+                    .replace(address, server.address().toString())
+                    .replace("orders-" + number, server.name());
         }
         if (text.contains("10.0.1.")) {
             throw new IllegalStateException("the sample has an address that was not replaced:\n" + text);
