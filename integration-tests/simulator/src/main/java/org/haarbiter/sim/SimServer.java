@@ -1448,7 +1448,7 @@ final class SimServer extends SimProcess {
             offline = true;
             disconnectReplicas();
         }
-        if (isRedis() && !(provisional && master)) {
+        if (isRedis() && !(provisional && master && !dumps.isEmpty())) {
             clearSource();
         }
         callback.complete(null);

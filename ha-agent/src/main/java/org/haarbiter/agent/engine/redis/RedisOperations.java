@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.redis;
 
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.io.IOException;
 import java.net.UnknownHostException;
 import java.util.ArrayList;
@@ -54,12 +55,6 @@ final class RedisOperations {
      * replication offset.
      */
     private static final String[] PAUSE = {"CLIENT", "PAUSE", "60000", "WRITE"};
-
-    /**
-     * The pause of a provisional fence, for 24 days. If it ended while the agent is away, the replicas would receive
-     * expiries, and no failover would start.
-     */
-    private static final String[] LONG_PAUSE = {"CLIENT", "PAUSE", Integer.toString(Integer.MAX_VALUE), "WRITE"};
 
     private final RedisSettings settings;
     private final RedisConnections connections;
@@ -134,48 +129,62 @@ final class RedisOperations {
     }
 
     void fence(GracePeriod gracePeriod) throws EngineException {
-        fence.run(this::demote, target -> disconnectAllClients(fenceConnection, target, UNPAUSE), gracePeriod);
+        fence.run(this::demote, target -> disconnectAllClients(fenceConnection, target, true), gracePeriod);
     }
 
     void fenceProvisionally(GracePeriod gracePeriod) throws EngineException {
-        fence.run(this::rejectWrites, target -> disconnectAllClients(fenceConnection, target, LONG_PAUSE), gracePeriod);
+        AtomicBoolean drained = new AtomicBoolean();
+        fence.run(
+                (target, deadline, grace) -> {
+                    drained.set(rejectWrites(target, deadline, grace));
+                    return drained.get() || demote(target, deadline, grace);
+                },
+                target -> disconnectAllClients(fenceConnection, target, !drained.get()),
+                gracePeriod);
     }
 
     /**
-     * Gives a primary the settings of a drain, and returns true. It then sends its replicas nothing, so the masters do
-     * not take it for a serving primary. Any other server is {@linkplain #demote demoted}.
+     * Drains a primary that has replicas. It then sends them nothing, so the masters do not take it for a serving
+     * primary. One without replicas has no link to keep, and may have restarted empty.
+     *
+     * @return false if the server must be {@linkplain #demote demoted} instead
      */
     private boolean rejectWrites(RedisProcess target, long deadline, GracePeriod gracePeriod) throws RedisException {
         ServerInfo info = probe.latestInfo();
-        if (info == null || info.primary()) {
-            // One round trip, so that a busy server executes it as soon as it resumes.
-            List<String[]> commands = List.of(drainCommand(probe.latestSettings()), ROLE, LiveSettings.COMMAND);
-            List<Object> replies = fenceConnection.withConnection(
-                    target, deadline, conn -> conn.exchange(deadline, gracePeriod, commands));
-            RedisConnection.check(replies.get(1));
-            if (replies.get(2) instanceof List<?>
-                    && LiveSettings.parse(replies.get(2)).isDrained()
-                    && ServerInfo.parse(RedisConnection.text(replies.get(1))).primary()) {
-                return true;
-            }
+        if (info == null) {
+            info = parseRole(exchange(target, deadline, gracePeriod, ROLE).get(0));
         }
-        return demote(target, deadline, gracePeriod);
+        if (!info.primary() || info.replicas().isEmpty()) {
+            return false;
+        }
+        // One round trip, so that a busy server executes it as soon as it resumes, and no promotion comes in between.
+        List<Object> replies = exchange(
+                target, deadline, gracePeriod, PAUSE, drainCommand(probe.latestSettings()), ROLE, LiveSettings.COMMAND);
+        return parseRole(replies.get(2)).primary()
+                && replies.get(3) instanceof List<?>
+                && LiveSettings.parse(replies.get(3)).isDrained();
+    }
+
+    private List<Object> exchange(RedisProcess target, long deadline, GracePeriod gracePeriod, String[]... commands)
+            throws RedisException {
+        return fenceConnection.withConnection(
+                target, deadline, conn -> conn.exchange(deadline, gracePeriod, List.of(commands)));
+    }
+
+    private static ServerInfo parseRole(Object reply) throws RedisException {
+        RedisConnection.check(reply);
+        return ServerInfo.parse(RedisConnection.text(reply));
     }
 
     /** Makes the server a read-only replica. Returns true if it was a primary. */
     private boolean demote(RedisProcess target, long deadline, GracePeriod gracePeriod) throws RedisException {
         long start = System.nanoTime();
-        List<String[]> commands = List.of(ROLE, new String[] {"CONFIG", "SET", "replica-read-only", "yes"});
-        List<Object> replies = fenceConnection.withConnection(
-                target, deadline, conn -> conn.exchange(deadline, gracePeriod, commands));
-        RedisConnection.check(replies.get(0));
-        ServerInfo info = ServerInfo.parse(RedisConnection.text(replies.get(0)));
+        List<Object> replies = exchange(
+                target, deadline, gracePeriod, ROLE, new String[] {"CONFIG", "SET", "replica-read-only", "yes"});
+        ServerInfo info = parseRole(replies.get(0));
         boolean primary = info.primary();
         if (primary) {
-            List<String[]> demoteCommands = List.<String[]>of(STOP_REPLICATION);
-            RedisConnection.check(fenceConnection
-                    .withConnection(target, deadline, conn -> conn.exchange(deadline, gracePeriod, demoteCommands))
-                    .get(0));
+            RedisConnection.check(exchange(target, deadline, gracePeriod, STOP_REPLICATION).get(0));
         }
         if (!info.readOnly()) {
             // If it was already read-only, a failure of CONFIG SET does not matter.
@@ -189,9 +198,9 @@ final class RedisOperations {
      * Disconnects the clients of a former primary, so that they discover the new one. Their writes are already
      * rejected.
      *
-     * @param pause {@link #LONG_PAUSE} or {@link #UNPAUSE}
+     * @param unpause false to keep the pause of a drain
      */
-    private void disconnectAllClients(ReconnectingRedisConnection connection, RedisProcess target, String[] pause) {
+    private void disconnectAllClients(ReconnectingRedisConnection connection, RedisProcess target, boolean unpause) {
         long start = System.nanoTime();
         long deadline = start + DISCONNECT_TIMEOUT_NANOS;
         try {
@@ -201,7 +210,9 @@ final class RedisOperations {
                 List<String[]> kills = ClientKiller.killAll(
                         RedisConnection.text(clientList), settings.agent().user(), connections.ownIds(), conn.id());
                 kills.add(new String[] {"CLIENT", "KILL", "TYPE", "pubsub"});
-                kills.add(pause);
+                if (unpause) {
+kills.add(UNPAUSE);
+}
                 // A client that has already disconnected yields an error reply.
                 long clients = 0;
                 for (Object reply : conn.exchange(deadline, kills)) {
@@ -262,7 +273,7 @@ final class RedisOperations {
             writability.markFenced(generation);
         }
         if (ServerInfo.parse(RedisConnection.text(replies.get(0))).primary()) {
-            disconnectAllClients(commandConnection, server, UNPAUSE);
+            disconnectAllClients(commandConnection, server, true);
         }
         return probe.toObservation(server, replies.subList(2, replies.size()));
     }
@@ -519,6 +530,7 @@ final class RedisOperations {
         }
         if (hasDrainSettings) {
             // Only after it has become a replica; otherwise it would accept writes in between.
+            commands.add(UNPAUSE);
             commands.add(configSet(0, snapshot.config().maxLagSeconds(), probe.pingSeconds()));
         }
         int generation = writability.generation();
@@ -531,7 +543,7 @@ final class RedisOperations {
         if (sourceChanges) {
             // Also if it was already a replica: a client of the demoted primary may have reconnected before it learned
             // of the new one, and would stay connected.
-            disconnectAllClients(commandConnection, snapshot.server(), UNPAUSE);
+            disconnectAllClients(commandConnection, snapshot.server(), true);
         }
     }
 

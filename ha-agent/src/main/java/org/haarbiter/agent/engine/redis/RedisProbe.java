@@ -164,8 +164,8 @@ final class RedisProbe extends RedisServerProbe {
             problems.add(Problem.warning(
                     ProblemCode.UNSAFE_SERVER_SETTING,
                     "repl-ping-replica-period is " + LiveSettings.NO_PINGS
-                            + " (must be 1). An interrupted switchover left this value.",
-                    "Run CONFIG SET repl-ping-replica-period 1 on this server."));
+                            + " (must be 1). An interrupted switchover or fence left this value.",
+                    "Run CONFIG SET repl-ping-replica-period 1 and CLIENT UNPAUSE on this server."));
         }
         Problem diskFull = housekeeper.resyncDiskFull();
         if (diskFull != null) {
