@@ -143,12 +143,18 @@ public record Observation(
         return node != null && !node.elected();
     }
 
-    /** True if both observations show nodes of one cluster, which has not had a full restart in between. */
-    public boolean isInSameCluster(Observation other) {
-        return node != null
-                && other.node != null
-                && !node.cluster().isEmpty()
-                && node.cluster().equals(other.node.cluster());
+    /**
+     * True if this observation and an earlier one show nodes of one cluster that has had no full restart in between, or
+     * the same process, which has joined its cluster since.
+     */
+    public boolean isInSameCluster(Observation before) {
+        if (node == null || before.node == null || node.cluster().isEmpty()) {
+            return false;
+        }
+        // A node's instance is its process, followed by the cluster's incarnation once that is known.
+        return before.node.cluster().isEmpty()
+                ? instance().startsWith(before.instance())
+                : node.cluster().equals(before.node.cluster());
     }
 
     /** An observation of a server of which only the state is known. */
