@@ -1,5 +1,7 @@
 package org.haarbiter.master.core.rules;
 
+import org.haarbiter.master.core.observed.Nanos;
+import org.haarbiter.common.model.Leases;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.verdict.Verdict;
@@ -33,6 +35,10 @@ final class RestartLeaseRule {
         long loggedNanos = Math.max(
                 snapshot.observations().leases().restartLoggedNanos() + 1,
                 snapshot.leadership().leaderSinceNanos());
+        if (reportedId == 0 && group.protocol().streamed()) {
+            // The report may come from another node's agent, so the lease must first have run out.
+            loggedNanos += Nanos.ofMillis(Leases.restartMillis(2L * snapshot.settings().leaseMillis()));
+        }
         // If the server has failed during the restart, its failover needs the lease's higher lag limit.
         boolean current = primary.report().writableEpoch() == group.epoch()
                 && (reportedId != 0 || snapshot.probedAfter(loggedNanos, primary));
