@@ -63,7 +63,9 @@ final class ReplyGateHolder {
     private boolean longTimeout = true;
     private long dueNanos = Long.MAX_VALUE;
 
-    /** True if the server may have a closed gate that is not renewed: an earlier agent's, or one from before a fence. */
+    /**
+     * True if the server may have a closed gate that is not renewed: an earlier agent's, or one from before a fence.
+     */
     private boolean mayHaveLeftover = true;
 
     /** When the replies behind that gate are discarded; {@link Long#MAX_VALUE} until the server is fenced. */

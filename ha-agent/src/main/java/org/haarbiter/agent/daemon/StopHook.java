@@ -187,7 +187,8 @@ final class StopHook {
      * @param timeout how long the hook keeps retrying
      * @param lease the lease that the server is known to have; null for none
      * @param withholding see {@link GracePeriod#withholdReplies}
-     * @param leftToAgent true once another agent enforces the lease, or the server's replies are withheld until one does
+     * @param leftToAgent true once another agent enforces the lease, or the server's replies are withheld until one
+     *     does
      * @return true if the server is known not to accept writes, or needs no fence
      */
     static boolean fence(

@@ -37,7 +37,8 @@ import java.util.stream.Stream;
  * <p>RENEWAL is the agent's datagram to the server's port, and REPLY a segment from that port, at the server's address
  * or a virtual IP. Each set holds at most the port, which expires from all but {@code armed}. The gate is CLOSED while
  * neither open set holds it. The server's own traffic keeps it open, so a pause of the agent alone stops no client,
- * unless the gate is {@linkplain Timeouts#strict strict}. Changing the table for each renewal instead would make other firewall tools retry their changes.
+ * unless the gate is {@linkplain Timeouts#strict strict}. Changing the table for each renewal instead would make other
+ * firewall tools retry their changes.
  *
  * <p>Only an agent or its stop hook opens a closed gate. It withholds replication too, so the server may have been
  * replaced meanwhile. A table that is restored from saved rules must not cut a server off, though. The chain
@@ -151,7 +152,8 @@ public final class ReplyGate implements Closeable {
     }
 
     /**
-     * True if the kernel says that this server has no gate that renewals open. False after an error, such as a lack of file descriptors.
+     * True if the kernel says that this server has no gate that renewals open. False after an error, such as a lack of
+     * file descriptors.
      */
     public static boolean isAbsent(InetSocketAddress server) {
         return request(message(GET_SET, REQUEST, FAMILY_INET, table(server), text(2, ARMED))) == LibC.ENOENT;

@@ -13,8 +13,8 @@ public final class Leases {
     private Leases() {}
 
     /**
-     * The duration of a <i>restart lease</i>, in ms. The primary's agent requests it before a graceful stop, so that the
-     * next agent has time to start. It is granted only while the log records it, so that every leader waits for it.
+     * The duration of a <i>restart lease</i>, in ms. The primary's agent requests it before a graceful stop, so that
+     * the next agent has time to start. It is granted only while the log records it, so that every leader waits for it.
      */
     public static long restartMillis(long leaseMillis) {
         return leaseMillis + RESTART_MILLIS;

@@ -148,8 +148,8 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
     }
 
     /**
-     * True if the group's primary is on a silent host, and is due to be replaced within {@link #MAX_HOLD_NANOS}. A client
-     * that got its address now would wait for a connection timeout.
+     * True if the group's primary is on a silent host, and is due to be replaced within {@link #MAX_HOLD_NANOS}. A
+     * client that got its address now would wait for a connection timeout.
      */
     boolean isAboutToFailOver(String name) {
         Group group = state.group(name);

@@ -10,6 +10,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
 import org.haarbiter.common.model.DataLoss;
+import org.haarbiter.common.model.Leases;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.goal.Goal;
 import org.haarbiter.common.model.goal.RoleGoal;
@@ -147,6 +148,9 @@ final class InvariantChecker {
             lossEpoch = lossAccepted ? Math.min(lossEpoch, epoch) : epoch;
             lossAccepted = true;
         }
+
+        /** By how much a restart lease raises the lag limit of the latest switch. */
+        long restartLeaseMillis;
 
         boolean acceptsLossAt(long epoch) {
             return lossAccepted && epoch >= lossEpoch;
@@ -355,6 +359,9 @@ final class InvariantChecker {
         }
         if (entry instanceof SwitchEntries.CandidateSelected chosen && oldGroup != null) {
             history.claims.put(chosen.epoch(), chosen.proof().loss());
+            history.restartLeaseMillis = oldGroup.primaryTerm().restartId() != 0
+                    ? Leases.restartMillis(0)
+                    : oldGroup.lossSoFar().mayLoseWrites() ? history.restartLeaseMillis : 0;
             history.comparedAll |= chosen.proof().basis() == Proof.Basis.ALL_MEMBERS;
             if (history.comparedAll) {
                 exemptWritesOnNoServer(history, simGroup(newGroup));
@@ -729,7 +736,7 @@ final class InvariantChecker {
             world.count("lost-within-bound");
             long newest = lost.get(lost.size() - 1).nanos;
             long oldest = lost.get(0).nanos;
-            if (newest - oldest > (maxLagMillis + BOUND_SLACK_MILLIS) * 1_000_000L) {
+            if (newest - oldest > (maxLagMillis + history.restartLeaseMillis + BOUND_SLACK_MILLIS) * 1_000_000L) {
                 throw violation(
                         BEYOND_BOUND,
                         server.name + " became writable at epoch " + epoch + " and lost acknowledged writes spanning "

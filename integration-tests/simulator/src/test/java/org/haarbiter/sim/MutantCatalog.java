@@ -437,9 +437,9 @@ final class MutantCatalog {
                     Script.LINK_PAUSES,
                     "a failover does not wait for the agent that a watchdog restarts after a pause",
                     InvariantChecker.PAUSE_LOSES,
-                    master("rules/selection/OldPrimaryFenceCheck"),
-                    "lastReport.report().watchdog();",
-                    "WatchdogStatus.NONE;"),
+                    master("observed/PauseAllowance"),
+                    "primary.report().watchdog().killsHungAgent()",
+                    "false"),
             mutant(
                     Script.PROCESS_PAUSES,
                     "a paused primary that responds again is replaced by a replica that is behind",

@@ -1,10 +1,10 @@
 package org.haarbiter.agent.engine.redis;
 
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.io.IOException;
 import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.haarbiter.agent.core.kill.KillRequest;
@@ -50,9 +50,9 @@ final class RedisOperations {
     private static final int MAX_RECONNECTS = 3;
 
     /**
-     * The pause of a drained primary, which lasts longer than a switch takes. Writes are rejected by min-replicas-to-write,
-     * which Redis checks before a pause. Only a pause stops expiry, eviction and publishing, which would advance the
-     * replication offset.
+     * The pause of a drained primary, which lasts longer than a switch takes. Writes are rejected by
+     * min-replicas-to-write, which Redis checks before a pause. Only a pause stops expiry, eviction and publishing,
+     * which would advance the replication offset.
      */
     private static final String[] PAUSE = {"CLIENT", "PAUSE", "60000", "WRITE"};
 
@@ -184,7 +184,8 @@ final class RedisOperations {
         ServerInfo info = parseRole(replies.get(0));
         boolean primary = info.primary();
         if (primary) {
-            RedisConnection.check(exchange(target, deadline, gracePeriod, STOP_REPLICATION).get(0));
+            RedisConnection.check(
+                    exchange(target, deadline, gracePeriod, STOP_REPLICATION).get(0));
         }
         if (!info.readOnly()) {
             // If it was already read-only, a failure of CONFIG SET does not matter.
@@ -211,8 +212,8 @@ final class RedisOperations {
                         RedisConnection.text(clientList), settings.agent().user(), connections.ownIds(), conn.id());
                 kills.add(new String[] {"CLIENT", "KILL", "TYPE", "pubsub"});
                 if (unpause) {
-kills.add(UNPAUSE);
-}
+                    kills.add(UNPAUSE);
+                }
                 // A client that has already disconnected yields an error reply.
                 long clients = 0;
                 for (Object reply : conn.exchange(deadline, kills)) {

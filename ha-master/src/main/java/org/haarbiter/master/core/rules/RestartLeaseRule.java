@@ -1,8 +1,8 @@
 package org.haarbiter.master.core.rules;
 
-import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.common.model.Leases;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Nanos;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.verdict.Verdict;
 import org.haarbiter.master.core.rules.verdict.Verdict.Fire;
@@ -14,8 +14,8 @@ import org.haarbiter.master.core.state.PolicyEntries.RestartLeaseChanged;
  * The rule that logs the {@linkplain org.haarbiter.common.model.Leases#restartMillis restart lease} of a primary's
  * agent. Stateless.
  *
- * <p><b>The invariant:</b> while an agent holds a restart lease, the log records one. An agent takes it only from a goal
- * with the ID that it has requested, and it and its successors report an ID for as long as they hold it.
+ * <p><b>The invariant:</b> while an agent holds a restart lease, the log records one. An agent takes it only from a
+ * goal with the ID that it has requested, and it and its successors report an ID for as long as they hold it.
  */
 final class RestartLeaseRule {
     private RestartLeaseRule() {}
@@ -37,7 +37,8 @@ final class RestartLeaseRule {
                 snapshot.leadership().leaderSinceNanos());
         if (reportedId == 0 && group.protocol().streamed()) {
             // The report may come from another node's agent, so the lease must first have run out.
-            loggedNanos += Nanos.ofMillis(Leases.restartMillis(2L * snapshot.settings().leaseMillis()));
+            loggedNanos +=
+                    Nanos.ofMillis(Leases.restartMillis(2L * snapshot.settings().leaseMillis()));
         }
         // If the server has failed during the restart, its failover needs the lease's higher lag limit.
         boolean current = primary.report().writableEpoch() == group.epoch()

@@ -156,8 +156,8 @@ public final class PolicyEntries {
     }
 
     /**
-     * The primary's agent may get a {@linkplain org.haarbiter.common.model.Leases#restartMillis restart lease}, or holds
-     * none any more.
+     * The primary's agent may get a {@linkplain org.haarbiter.common.model.Leases#restartMillis restart lease}, or
+     * holds none any more.
      *
      * @param restartId the lease's ID; 0 for none
      */
