@@ -144,8 +144,8 @@ final class RedisOperations {
     }
 
     /**
-     * Drains a primary that has replicas. It then sends them nothing, so the masters do not take it for a serving
-     * primary. One without replicas has no link to keep, and may have restarted empty.
+     * Drains a primary that has replicas, also in a resync. It then sends them nothing, so the masters do not take it
+     * for a serving primary. One without replicas has no link to keep, and may have restarted empty.
      *
      * @return false if the server must be {@linkplain #demote demoted} instead
      */
@@ -154,7 +154,7 @@ final class RedisOperations {
         if (info == null) {
             info = parseRole(exchange(target, deadline, gracePeriod, ROLE).get(0));
         }
-        if (!info.primary() || info.replicas().isEmpty()) {
+        if (!info.primary() || info.feeds().ackedOffsets().isEmpty()) {
             return false;
         }
         // One round trip, so that a busy server executes it as soon as it resumes, and no promotion comes in between.
