@@ -60,7 +60,7 @@ class PrimaryProberTest {
 
     @Test
     void hostThatAcceptsConnectionsIsReachableWithoutItsAgentAndIsNotProbedForever() {
-        for (int i = 0; i < 100; i++) {
+        for (int i = 0; i < 150; i++) {
             if (run(50).contains(Probe.CONNECT)) {
                 prober.onHostResponse("db1", now);
             }

@@ -23,7 +23,8 @@ class WriteLeaseTest {
     }
 
     @Test
-    void requestsTheLeaseThatTheWatchdogNeeds() {
+    void requestsTheLeaseThatIsEnforcedWithoutTheAgent() {
+        assertThat(lease.desiredMillis(1_250, 0)).isEqualTo(1_250);
         assertThat(lease.desiredMillis(2_750, 0)).isEqualTo(2_750);
         assertThat(lease.desiredMillis(3_250, 0)).isZero();
     }
@@ -31,6 +32,6 @@ class WriteLeaseTest {
     private long renewAt(long millis) {
         lease.recordRenewal(millis * MILLI);
         lease.extend(1, (millis + 2_250) * MILLI);
-        return lease.desiredMillis(0, millis * MILLI);
+        return lease.desiredMillis(2_250, millis * MILLI);
     }
 }

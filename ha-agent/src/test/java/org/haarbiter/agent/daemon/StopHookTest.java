@@ -99,7 +99,7 @@ class StopHookTest {
 
         Object[] fence = firstCalls(
                         new HandedOverLease(now, now, now + Duration.ofHours(1).toNanos()))
-                .get("fence");
+                .get("fenceProvisionally");
         assertThat(((GracePeriod) Objects.requireNonNull(fence)[1]).remainingNanos())
                 .isPositive();
     }
@@ -165,7 +165,9 @@ class StopHookTest {
                     });
 
             assertThat(safe).isFalse();
-            assertThat(attempts).hasValue(1);
+            assertThat(attempts)
+                    .as("one attempt asks after its probe and after its fence")
+                    .hasValue(2);
         }
     }
 

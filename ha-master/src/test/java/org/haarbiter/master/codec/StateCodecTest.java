@@ -75,7 +75,7 @@ import org.junit.jupiter.api.Test;
 
 class StateCodecTest {
     /** The index of {@link DnsEntries.EndpointGroupSet} in the entry list. */
-    private static final int ENDPOINTS_SET_INDEX = 22;
+    private static final int ENDPOINTS_SET_INDEX = 23;
 
     private final StateCodec codec = new StateCodec();
 
