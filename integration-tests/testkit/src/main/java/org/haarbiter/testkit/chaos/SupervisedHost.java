@@ -15,6 +15,7 @@ import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestDisks;
 import org.haarbiter.testkit.server.ChildServer;
 import org.haarbiter.testkit.server.MysqlServer;
+import org.haarbiter.testkit.server.RedisServer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,6 +59,7 @@ final class SupervisedHost {
 
     private final VirtualNetwork.Node node;
     private final TestDisks disks;
+    private @Nullable RedisServer redis;
     private final Service main;
     private final @Nullable Service agent;
     private final List<String> unexpectedExits = new ArrayList<>();
@@ -103,6 +105,8 @@ final class SupervisedHost {
                     node,
                     List.of(launcher, "before-start", server.dataDir().toString()),
                     log);
+        } else if (server instanceof RedisServer redis) {
+            host.redis = redis;
         }
         return host;
     }
@@ -290,6 +294,9 @@ final class SupervisedHost {
                     disks.powerOn(node.name());
                     if (fullDisks == 0) {
                         disks.freeSpace(node.name());
+                    }
+                    if (redis != null) {
+                        redis.repairAppendOnlyFile();
                     }
                 }
             }

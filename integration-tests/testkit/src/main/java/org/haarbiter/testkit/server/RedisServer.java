@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
 import org.haarbiter.testkit.ServerBinaries;
+import org.haarbiter.testkit.Shell;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.HostAndPort;
@@ -109,6 +110,15 @@ public final class RedisServer extends ChildServer {
                         name() + " at " + address() + " rejects root's password: another server has this address?", e);
             }
             return e;
+        }
+    }
+
+    /** Truncates a damaged end of the append-only file, if the server has one. Redis does not start otherwise. */
+    public void repairAppendOnlyFile() throws IOException {
+        Path manifest = dataDir().resolve("appendonlydir/appendonly.aof.manifest");
+        if (Files.exists(manifest)) {
+            Shell.run(
+                    List.of(ServerBinaries.onPath("redis-check-aof").toString(), "--fix", manifest.toString()), "y\n");
         }
     }
 
