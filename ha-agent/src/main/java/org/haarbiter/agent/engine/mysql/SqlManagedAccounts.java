@@ -124,7 +124,6 @@ final class SqlManagedAccounts implements ManagedAccounts {
         try (MysqlConnection login =
                 MysqlConnection.connect(local.settings().socket(), account.user(), account.password())) {
             login.login(deadline);
-            login.quit();
             return false;
         } catch (MysqlException | IOException e) {
             LOG.debug("{} cannot log in to this server", account.user(), e);

@@ -345,7 +345,6 @@ public final class SqlProbe implements ServerProbe<ServerProcess> {
             }
             other.login(deadline);
             boolean writable = other.run(MINIMAL_PROBE, deadline).isOff("@@global.read_only");
-            other.quit();
             return writable;
         } catch (IOException | MysqlException e) {
             LOG.debug("asking a server that rejects its agent whether it is writable", e);

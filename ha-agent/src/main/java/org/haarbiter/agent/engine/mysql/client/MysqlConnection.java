@@ -12,6 +12,8 @@ import org.haarbiter.agent.process.UnixSocket;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * One session with the server. A statement that times out stays pending, and its response can be awaited again.
@@ -29,6 +31,8 @@ import org.jspecify.annotations.Nullable;
  * </ul>
  */
 public final class MysqlConnection implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(MysqlConnection.class);
+
     private static final int LONG_PASSWORD = 0x1;
     private static final int LONG_FLAG = 0x4;
     private static final int PROTOCOL_41 = 0x200;
@@ -287,6 +291,7 @@ public final class MysqlConnection implements AutoCloseable {
         writeInt(out, 0, 2);
         writeInt(out, serverId, 4);
         out.writeBytes(file.getBytes(StandardCharsets.UTF_8));
+        pending = true;
         sequence = 0;
         write(out.toByteArray());
     }
@@ -297,12 +302,6 @@ public final class MysqlConnection implements AutoCloseable {
         if (packet.length >= 9 && (packet[0] & 0xff) == 0xff) {
             throw parseError(packet);
         }
-    }
-
-    /** Ends an idle session, so that the server does not log an aborted connection. Call {@link #close} next. */
-    public void quit() throws MysqlException {
-        sequence = 0;
-        write(new byte[] {COM_QUIT});
     }
 
     /** Waits for the results: one for each statement sent, empty for those without rows. */
@@ -555,8 +554,18 @@ public final class MysqlConnection implements AutoCloseable {
         return offset >= data.length ? "" : new String(data, offset, eof - offset, StandardCharsets.UTF_8);
     }
 
+    /** Ends an idle session with {@code COM_QUIT}, so that the server does not count it in {@code Aborted_clients}. */
     @Override
     public void close() {
+        if (!pending) {
+            pending = true;
+            sequence = 0;
+            try {
+                write(new byte[] {COM_QUIT});
+            } catch (MysqlException e) {
+                LOG.debug("the session had already ended", e);
+            }
+        }
         transport.close();
     }
 }

@@ -8,8 +8,6 @@ import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * A dedicated long-lived session that reconnects after a lost connection or a server restart. Thread-safe: callers are
@@ -21,8 +19,6 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
      * that is reserved for fencing must not be closed for being idle.
      */
     static final String INIT_SQL = "SET SESSION lock_wait_timeout=1, SESSION wait_timeout=31536000";
-
-    private static final Logger LOG = LoggerFactory.getLogger(ReconnectingMysqlConnection.class);
 
     private final MysqlSettings settings;
     private final ReentrantLock lock = new ReentrantLock();
@@ -216,14 +212,8 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
     public void close() {
         lock.lock();
         try {
-            MysqlConnection current = session;
-            if (current != null && !current.isPending()) {
-                current.quit();
-            }
-        } catch (MysqlException e) {
-            LOG.debug("the session had already ended", e);
-        } finally {
             disconnect();
+        } finally {
             lock.unlock();
         }
     }

@@ -171,7 +171,6 @@ public final class ServerCertificateFiles {
             if (used.text(0, 0).equals(CERTIFICATE)) {
                 session.run(reloadSql(local.dialect()), deadline);
             }
-            session.quit();
         }
     }
 

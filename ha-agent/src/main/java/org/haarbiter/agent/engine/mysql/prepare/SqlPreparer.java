@@ -90,7 +90,6 @@ public final class SqlPreparer implements ServerPreparer {
                 throw new EngineException(rejection);
             }
             task.run(SqlServerState.read(session, deadline), session, deadline);
-            session.quit();
         } catch (MysqlException e) {
             throw new EngineException(operation + ": " + e.getMessage(), e);
         }
@@ -135,7 +134,6 @@ public final class SqlPreparer implements ServerPreparer {
                     ? "SELECT PROCESSLIST_HOST FROM performance_schema.threads WHERE PROCESSLIST_COMMAND LIKE 'Binlog Dump%'"
                     : "SELECT HOST FROM information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump'";
             QueryResult threads = session.run(sql, deadline).get(0);
-            session.quit();
             return IntStream.range(0, threads.size())
                     .mapToObj(row -> threads.text(row, 0))
                     .toList();
