@@ -47,6 +47,8 @@ launch() {
     cpu=${cpu/i?86/x86}
     flags+=("-Djna.boot.library.path=$libraries/com/sun/jna/linux-${cpu/powerpc/ppc}" -Djna.nounpack=true)
   fi
+  # By default Java starts programs through its jspawnhelper, which fails after an update of Java (JDK-8352489).
+  flags+=(-Djdk.lang.Process.launchMechanism=FORK)
   read -ra more <<<"${HA_ARBITER_JAVA_OPTIONS:-}"
   flags+=(${more[@]+"${more[@]}"})
   # The JVM would reject an archive from another build, with a warning.
