@@ -247,8 +247,9 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
                                 pending.size()
                                         + " agent(s) have joined with a fleet token, and are ignored until an admin accepts them, such as "
                                         + pending.get(0).label() + ".",
-                                "Review them with 'hactl member accept --all --reason ...'. Revoke the certificates of any that you do not expect.")
-                        .withCommand("member accept --all"));
+                                "Review them with 'hactl certificate list'. Accept those that you expect with 'hactl member"
+                                        + " accept GROUP MEMBER' or '--file', and revoke the certificates of the others.")
+                        .withCommand("certificate list"));
     }
 
     /**

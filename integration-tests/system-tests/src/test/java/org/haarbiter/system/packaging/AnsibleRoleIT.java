@@ -112,7 +112,8 @@ class AnsibleRoleIT {
                         .out())
                 .contains("has joined from 10.0.1.21", "1 rejected");
         fleet.awaitSettled();
-        assertThat(fleet.hosts.host("m-1").run("hactl status").out()).contains("member accept --all");
+        assertThat(fleet.hosts.host("m-1").run("hactl status").out()).contains("hactl certificate list");
+        assertThat(fleet.run("m-1", "hactl certificate list")).contains("cache-1", "(not accepted)");
         assertThat(fleet.run("m-1", "hactl group list")).doesNotContain("cache-1");
 
         assertThat(fleet.run("m-1", "hactl member accept --all --yes --reason test"))
