@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
  * Decides when to disconnect the clients of a former primary. A connection pool keeps a connection that responds to
  * pings, even if every write on it fails. One disconnect is not enough, because a client with a cached DNS record
  * reconnects to the same server. The disconnect is therefore repeated while the member is fenced or rebuilt, and for
- * the eviction period after it has become a replica. Not thread-safe.
+ * the eviction period after it has become a replica. It is also repeated on a fenced primary that still answers reads
+ * and may have been replaced without knowing it. Not thread-safe.
  */
 final class ClientEviction {
     /**
@@ -22,6 +23,10 @@ final class ClientEviction {
     private static final long FIRST_DELAY_NANOS = 200_000_000;
 
     private static final long INTERVAL_NANOS = 1_000_000_000;
+
+    /** Longer than a fence for a short pause lasts, so that such a fence disconnects clients only once. */
+    private static final long CUT_OFF_INTERVAL_NANOS = 2_000_000_000;
+
     private static final long UNSET = Long.MAX_VALUE;
     private static final Set<TargetRole> EVICTING_ROLES =
             EnumSet.of(TargetRole.FENCED, TargetRole.REBUILT, TargetRole.REPLICA);
@@ -36,6 +41,7 @@ final class ClientEviction {
 
     private long nextNanos = UNSET;
     private long endNanos = UNSET;
+    private long nextCutOffNanos = UNSET;
 
     /** True if the latest disconnect started after the eviction period. */
     private boolean lastRound;
@@ -54,8 +60,14 @@ final class ClientEviction {
         this.roleUnknown = restarted;
     }
 
-    /** Applies the current goal. Called on every iteration of the agent loop, regardless of the server's state. */
-    void update(Observation server, Goal goal, long nowNanos) {
+    /**
+     * Applies the current goal. Called on every iteration of the agent loop, regardless of the server's state.
+     *
+     * @param cutOff true if the server is a primary that is fenced for lack of a lease, and still answers reads
+     */
+    void update(Observation server, Goal goal, boolean cutOff, long nowNanos) {
+        nextCutOffNanos =
+                cutOff && periodNanos > 0 ? Math.min(nextCutOffNanos, nowNanos + CUT_OFF_INTERVAL_NANOS) : UNSET;
         TargetRole role = goal.role();
         if (periodNanos == 0 || role == TargetRole.OBSERVE) {
             return;
@@ -110,9 +122,11 @@ final class ClientEviction {
 
     /** Starts the disconnect that is due; null for none. The caller must report its end to {@link #onFinished}. */
     Step.@Nullable DisconnectClients start(Observation server, Goal goal, long nowNanos) {
-        if (running || nowNanos < nextNanos || server.writable() || !EVICTING_ROLES.contains(goal.role())) {
+        boolean due = nowNanos >= nextCutOffNanos || (nowNanos >= nextNanos && EVICTING_ROLES.contains(goal.role()));
+        if (running || !due || server.writable()) {
             return null;
         }
+        nextCutOffNanos = UNSET;
         lastRound = nowNanos >= endNanos;
         running = true;
         return new Step.DisconnectClients(goal.epoch());

@@ -397,7 +397,12 @@ final class Reconciler {
         }
 
         if (goal != null) {
-            eviction.update(server, goal, nowNanos);
+            // Disconnecting the clients of a SQL primary could cancel their waiting commits.
+            boolean cutOff = goal.role() == TargetRole.PRIMARY
+                    && !capabilities.protocol().gtidBased()
+                    && state.fencedEpoch() == goal.epoch()
+                    && !lease.allows(goal.epoch(), nowNanos);
+            eviction.update(server, goal, cutOff, nowNanos);
         }
         Step fence = fencingPolicy.dueFence(server, goal, state, runningStep, nowNanos);
         if (fence != null || fencing) {

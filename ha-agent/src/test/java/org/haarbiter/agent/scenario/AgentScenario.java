@@ -278,12 +278,15 @@ final class AgentScenario {
                 case "stream" ->
                     protocol =
                             line.yesOrNo(parts[1], parts[0]) ? ReplicationProtocol.STREAM : ReplicationProtocol.MARIADB;
+                case "async" ->
+                    protocol =
+                            line.yesOrNo(parts[1], parts[0]) ? ReplicationProtocol.REDIS : ReplicationProtocol.MARIADB;
                 case "history-survives" -> survivesRestart = line.yesOrNo(parts[1], parts[0]);
                 default ->
                     throw line.error(
                             "unknown setting '" + parts[0]
                                     + "' (known: session, known-epoch, slack, retry, confirm-timeout, eviction,"
-                                    + " inherited-lease, inherited-grace, restart-id, complete-instance, marker, history-survives, shard, stream)");
+                                    + " inherited-lease, inherited-grace, restart-id, complete-instance, marker, history-survives, shard, stream, async)");
             }
         }
         AgentCore started = start(

@@ -258,18 +258,7 @@ final class EpisodeRunner {
         checkKills(switches);
         // Without a leader, the sequence of primaries is unknown.
         addFirst(Kind.TWO_WRITERS, after == null ? List.of() : RunVerifier.twoWriters(history));
-        // A fenced Redis primary answers reads while it is cut off. Random runs report that known failure; the soak
-        // test judges writes.
-        boolean cutOffRedis = soak != null
-                && !cluster.spec().engine().isSql()
-                && faults.get(0).kind() == ScheduledFault.Kind.ISOLATE;
-        addFirst(
-                Kind.STALE_READ,
-                verifier.staleReads(
-                        history,
-                        cutOffRedis
-                                ? faults.get(0).durationMillis()
-                                : restartLease().toMillis()));
+        addFirst(Kind.STALE_READ, verifier.staleReads(history, restartLease().toMillis()));
         if (soak != null && after != null) {
             violations.addAll(soak.record(
                     faults.get(0),
