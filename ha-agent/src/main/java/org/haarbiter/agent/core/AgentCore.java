@@ -806,7 +806,7 @@ public final class AgentCore {
      */
     public @Nullable Step nextStep(long nowNanos, long timestampMillis) {
         if (clock.update(nowNanos, timestampMillis)) {
-            lease.reset();
+            lease.discard();
             // Requests sent before the suspend are older than the monotonic clock shows, so queued responses must not
             // grant a lease.
             heartbeats.clearSent();

@@ -263,7 +263,7 @@ final class FencingPolicy {
         return switch (goal.role()) {
             case PRIMARY ->
                 writable && !lease.allows(goal.epoch(), nowNanos)
-                        ? new Step.Fence(goal.epoch(), "the lease has expired", hasHeldLease())
+                        ? new Step.Fence(goal.epoch(), "the lease has expired", lease.wasEverHeld())
                         : writable ? fenceDespiteLease(server, goal) : null;
             // No client can write during a rebuild, and another fence would only disrupt it.
             case REBUILT ->
@@ -291,11 +291,6 @@ final class FencingPolicy {
             }
             case OBSERVE -> null;
         };
-    }
-
-    /** False for a restarted process, which may be empty and must not serve its replicas. */
-    private boolean hasHeldLease() {
-        return lease.newestEndNanos() != Long.MIN_VALUE;
     }
 
     /**

@@ -33,6 +33,9 @@ final class WriteLease {
     /** The expiry of that lease. */
     private long restartEndNanos;
 
+    /** True if the current process has had a lease. */
+    private boolean everHeld;
+
     private final AgentTimeouts timeouts;
 
     /** The intervals between the recent renewals. */
@@ -61,6 +64,7 @@ final class WriteLease {
             grant = new Grant(epoch, endNanos);
         }
         newestEndNanos = Math.max(newestEndNanos, endNanos);
+        everHeld = true;
     }
 
     /**
@@ -138,8 +142,19 @@ final class WriteLease {
         grant = Grant.NONE;
     }
 
-    /** Discards the lease, because its process has exited or the clock is no longer reliable. */
+    /** Forgets the lease, because its process has exited or is no longer managed. */
     void reset() {
+        discard();
+        everHeld = false;
+    }
+
+    /** False for a restarted process, which may be empty and must not serve its replicas. */
+    boolean wasEverHeld() {
+        return everHeld;
+    }
+
+    /** Discards the lease, because the clock is no longer reliable. */
+    void discard() {
         grant = Grant.NONE;
         newestEndNanos = Long.MIN_VALUE;
         ordinaryEndNanos = Long.MIN_VALUE;
