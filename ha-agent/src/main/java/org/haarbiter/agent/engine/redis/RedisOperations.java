@@ -144,8 +144,9 @@ final class RedisOperations {
     }
 
     /**
-     * Drains a primary that has replicas, also in a resync. It then sends them nothing, so the masters do not take it
-     * for a serving primary. One without replicas has no link to keep, and may have restarted empty.
+     * Drains a primary that has replicas, also in a resync. It then sends them at most the rest of a snapshot, so the
+     * masters do not take it for a serving primary. One without replicas has no link to keep, and one without keys may
+     * have restarted empty.
      *
      * @return false if the server must be {@linkplain #demote demoted} instead
      */
@@ -159,8 +160,16 @@ final class RedisOperations {
         }
         // One round trip, so that a busy server executes it as soon as it resumes, and no promotion comes in between.
         List<Object> replies = exchange(
-                target, deadline, gracePeriod, PAUSE, drainCommand(probe.latestSettings()), ROLE, LiveSettings.COMMAND);
-        return parseRole(replies.get(2)).primary()
+                target,
+                deadline,
+                gracePeriod,
+                PAUSE,
+                drainCommand(probe.latestSettings()),
+                ServerInfo.COMMAND,
+                LiveSettings.COMMAND);
+        ServerInfo after = parseRole(replies.get(2));
+        return after.primary()
+                && after.memory().keys() > 0
                 && replies.get(3) instanceof List<?>
                 && LiveSettings.parse(replies.get(3)).isDrained();
     }
