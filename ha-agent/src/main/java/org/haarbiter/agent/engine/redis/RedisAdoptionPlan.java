@@ -18,7 +18,7 @@ final class RedisAdoptionPlan {
     /** The value of {@code replicaof} for a fenced server. */
     static final String FENCED = "127.0.0.1 1";
 
-    private static final long MIN_BACKLOG_BYTES = 16L << 20;
+    static final long MIN_BACKLOG_BYTES = 16L << 20;
 
     /**
      * One required setting.

@@ -156,7 +156,11 @@ final class ReplicationBufferCheck {
                             ReplicationBuffers.BACKLOG,
                             buffers.backlogBytes() >> 20,
                             (double) buffers.backlogBytes() / perSecond),
-                    remedy(ReplicationBuffers.BACKLOG, recommend((double) perSecond * OUTAGE_SECONDS))));
+                    remedy(
+                            ReplicationBuffers.BACKLOG,
+                            recommend(Math.max(
+                                    RedisAdoptionPlan.MIN_BACKLOG_BYTES / HEADROOM,
+                                    (double) perSecond * OUTAGE_SECONDS)))));
         }
         return problems;
     }
