@@ -241,7 +241,8 @@ final class GroupProblemFinder {
             return;
         }
         if (blocking != null && blocking.rule() != Rule.PAUSED) {
-            problems.add(blockedProblem(ProblemCode.FAILOVER_BLOCKED, "Automatic failover is blocked: ", blocking));
+            Problem blocked = blockedProblem(ProblemCode.FAILOVER_BLOCKED, "Automatic failover is blocked: ", blocking);
+            problems.add(observed.isPrimaryAgentRestarting() ? blocked.withSeverity(Severity.WARNING) : blocked);
         }
         if (!observed.isPrimaryWritable() && observed.pause() != null) {
             problems.add(Remedy.run("To end the pause", "resume " + observed.pauseScope())
@@ -372,7 +373,10 @@ final class GroupProblemFinder {
                 problems.add(Problem.warning(
                                 ProblemCode.REPLICATION_LAG_HIGH,
                                 "The replica is not within the group's lag limits: " + lagViolation + ".",
-                                "Let the replica catch up, or raise the limits with 'hactl group set'.")
+                                observed.isFresh(adoptedGroup.primary())
+                                        ? "Let the replica catch up, or raise the limits with 'hactl group set'."
+                                        : "Bring the agent of " + adoptedGroup.primary()
+                                                + " back: without its reports, the lag is unknown.")
                         .withSubject(replica.name()));
             }
         }

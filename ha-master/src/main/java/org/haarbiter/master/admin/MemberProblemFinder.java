@@ -168,6 +168,11 @@ final class MemberProblemFinder {
         MemberReport unconnected = snapshot.unconnected().get(member);
         if (!fresh && unconnected != null) {
             found.add(escalateIfPrimary(unconnectedProblem(unconnected), role));
+        } else if (role.equals("primary") && observed.isPrimaryAgentRestarting()) {
+            found.add(Problem.warning(
+                    ProblemCode.AGENT_UNREACHABLE,
+                    "The agent was stopped, and has left the server writable for the next one.",
+                    "Start ha-agent, unless it is being restarted."));
         } else if (!fresh) {
             found.add(escalateIfPrimary(
                     unreachableProblem(member, Views.seconds(snapshot.nowNanos() - lastReport.arrivedNanos())), role));

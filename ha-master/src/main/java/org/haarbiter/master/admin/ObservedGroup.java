@@ -111,6 +111,16 @@ final class ObservedGroup {
         return lastReport != null && snapshot.nowNanos() - lastReport.arrivedNanos() < heartbeatTimeoutNanos();
     }
 
+    /** True if the primary's agent has stopped gracefully, and its restart lease has not ended. */
+    boolean isPrimaryAgentRestarting() {
+        Group group = group();
+        return group != null
+                && group.primaryTerm().restartId() != 0
+                && !isFresh(group.primary())
+                && snapshot().leases().leaseEndNanos(group.primary())
+                        > snapshot().nowNanos();
+    }
+
     boolean isInState(ServerState expected, String member) {
         ReceivedReport lastReport = reports.get(member);
         return lastReport != null && isFresh(member) && lastReport.report().state() == expected;

@@ -279,7 +279,8 @@ abstract class RedisServerProbe implements ServerProbe<RedisProcess> {
             case REJECTED -> {
                 if (e.hasCode("BUSY")) {
                     attachUnresponsiveProcess();
-                    yield ProbeException.busy("the server is busy with a script");
+                    yield ProbeException.busy(
+                            "the server is busy with a script, and counts as hung after server.busy-timeout-millis");
                 }
                 yield ProbeException.rejected(
                         ServerState.UNKNOWN,
