@@ -42,6 +42,7 @@ final class ClientEviction {
     private long nextNanos = UNSET;
     private long endNanos = UNSET;
     private long nextCutOffNanos = UNSET;
+    private long cutOffEndNanos = UNSET;
 
     /** True if the latest disconnect started after the eviction period. */
     private boolean lastRound;
@@ -66,8 +67,11 @@ final class ClientEviction {
      * @param cutOff true if the server is a primary that is fenced for lack of a lease, and still answers reads
      */
     void update(Observation server, Goal goal, boolean cutOff, long nowNanos) {
-        nextCutOffNanos =
-                cutOff && periodNanos > 0 ? Math.min(nextCutOffNanos, nowNanos + CUT_OFF_INTERVAL_NANOS) : UNSET;
+        cutOffEndNanos = cutOff ? Math.min(cutOffEndNanos, nowNanos + periodNanos) : UNSET;
+        // Not indefinitely: without masters there is no successor, and the server's reads are current.
+        nextCutOffNanos = cutOff && nowNanos < cutOffEndNanos
+                ? Math.min(nextCutOffNanos, nowNanos + CUT_OFF_INTERVAL_NANOS)
+                : UNSET;
         TargetRole role = goal.role();
         if (periodNanos == 0 || role == TargetRole.OBSERVE) {
             return;
