@@ -114,11 +114,7 @@ final class ObservedGroup {
     /** True if the primary's agent has stopped gracefully, and its restart lease has not ended. */
     boolean isPrimaryAgentRestarting() {
         Group group = group();
-        return group != null
-                && group.primaryTerm().restartId() != 0
-                && !isFresh(group.primary())
-                && snapshot().leases().leaseEndNanos(group.primary())
-                        > snapshot().nowNanos();
+        return group != null && !isFresh(group.primary()) && snapshot.leases().isAgentRestarting();
     }
 
     boolean isInState(ServerState expected, String member) {
