@@ -158,7 +158,10 @@ final class AofRollbackDetector {
                     before.bytes(),
                     before.generation());
         }
-        long slack = 2 * MAX_UNSAVED_BYTES + STREAM_BYTES_PER_AOF_BYTE * Math.max(0, bytes - before.bytes());
+        // The record is up to a second old, and a power failure can cut that second's writes from the AOF although
+        // other members have them. They are estimated as half of the two seconds that were unflushed at the record.
+        long lostBytes = before.flushedBytes() == 0 ? 0 : (before.bytes() - before.flushedBytes()) / 2;
+        long slack = 2 * MAX_UNSAVED_BYTES + STREAM_BYTES_PER_AOF_BYTE * Math.max(lostBytes, bytes - before.bytes());
         return new PriorPosition(
                 before.position(),
                 Math.max(slack, before.prior().slack()),

@@ -56,6 +56,16 @@ class AofRollbackDetectorTest {
         assertThat(runAsPrimary("three", "always")).isEqualTo(PriorPosition.NONE);
     }
 
+    @Test
+    void slackCoversWritesThatPowerFailureHasCutAfterRecord() {
+        AofRollbackDetector detector = new AofRollbackDetector(directory.resolve("state"), () -> directory);
+        String primary = "role:master\nmaster_replid:a1\nmaster_repl_offset:9000\n";
+        detector.observe("one", info(primary, 5_000), "everysec", true, 0);
+        detector.observe("one", info(primary, 7_000), "everysec", true, 2_000_000_000L);
+        detector.save();
+        assertThat(restart("two", 6_000)).isEqualTo(new PriorPosition("a1:9000", 1_024 + 3 * 1_000, false));
+    }
+
     private void continueHistory(String previousId, int previousOffset, String id, int offset) {
         String role =
                 "role:master\nmaster_replid:%s\nmaster_repl_offset:%d\nmaster_replid2:%s\nsecond_repl_offset:%d\n";
