@@ -67,6 +67,9 @@ final class EpisodeRunner {
     private static final Duration UNPROMISED_RESUME_TIMEOUT = Duration.ofSeconds(20);
     private static final Duration REDUNDANCY_TIMEOUT = Duration.ofMinutes(2);
 
+    /** The writes that a power failure can take from Redis with {@code appendfsync everysec}, in ms. */
+    private static final long AOF_SYNC_MILLIS = 2_000;
+
     /** Longer than a lease, during which a doomed primary still writes and a stale report still looks healthy. */
     static final Duration SETTLING_TIME = Duration.ofSeconds(4);
 
@@ -258,7 +261,12 @@ final class EpisodeRunner {
         checkKills(switches);
         // Without a leader, the sequence of primaries is unknown.
         addFirst(Kind.TWO_WRITERS, after == null ? List.of() : RunVerifier.twoWriters(history));
-        addFirst(Kind.STALE_READ, verifier.staleReads(history, restartLease().toMillis()));
+        // Until it is replaced, a Redis primary that has lost power answers from what was on its disk, as it would
+        // without the arbiter. Nothing newer is acknowledged meanwhile.
+        boolean lostDiskCache =
+                !cluster.spec().engine().isSql() && faultsOf(before.primary()).contains(ScheduledFault.Kind.POWER_OFF);
+        long staleMillis = restartLease().toMillis() + (lostDiskCache ? (long) outageMillis + AOF_SYNC_MILLIS : 0);
+        addFirst(Kind.STALE_READ, verifier.staleReads(history, staleMillis));
         if (soak != null && after != null) {
             violations.addAll(soak.record(
                     faults.get(0),
