@@ -261,12 +261,11 @@ final class EpisodeRunner {
         checkKills(switches);
         // Without a leader, the sequence of primaries is unknown.
         addFirst(Kind.TWO_WRITERS, after == null ? List.of() : RunVerifier.twoWriters(history));
-        // Until it is replaced, a Redis primary that has lost power answers from what was on its disk, as it would
-        // without the arbiter. Nothing newer is acknowledged meanwhile.
-        boolean lostDiskCache =
-                !cluster.spec().engine().isSql() && faultsOf(before.primary()).contains(ScheduledFault.Kind.POWER_OFF);
-        long staleMillis = restartLease().toMillis() + (lostDiskCache ? (long) outageMillis + AOF_SYNC_MILLIS : 0);
-        addFirst(Kind.STALE_READ, verifier.staleReads(history, staleMillis));
+        List<Acknowledgement> acks = clients.acks();
+        List<HistoryChecker.StaleRead> staleReads = history.staleReads().stream()
+                .filter(read -> !missesOnlyUnsyncedWrites(read, acks))
+                .toList();
+        addFirst(Kind.STALE_READ, verifier.staleReads(staleReads, restartLease().toMillis()));
         if (soak != null && after != null) {
             violations.addAll(soak.record(
                     faults.get(0),
@@ -338,6 +337,21 @@ final class EpisodeRunner {
                                 .anyMatch(name -> faultsOf(name).contains(ScheduledFault.Kind.RESTART_AGENT))
                 ? RESTART_LEASE
                 : Duration.ZERO;
+    }
+
+    /**
+     * Until it is replaced, a Redis primary that has lost power answers from what was on its disk, as it would without
+     * the arbiter. Later writes are excused only for as long as on any other server.
+     */
+    private boolean missesOnlyUnsyncedWrites(HistoryChecker.StaleRead stale, List<Acknowledgement> acks) {
+        HistoryChecker.Read read = stale.read();
+        long lostUntilNanos = read.sentNanos() - (long) ((stale.staleMillis() - AOF_SYNC_MILLIS) * 1e6);
+        long overdueNanos = read.sentNanos() - 2 * RunVerifier.leaseMillis(cluster) * 1_000_000;
+        return !cluster.spec().engine().isSql()
+                && roles.members().stream()
+                        .anyMatch(name -> cluster.database(name).address().equals(read.server())
+                                && faultsOf(name).contains(ScheduledFault.Kind.POWER_OFF))
+                && acks.stream().noneMatch(ack -> ack.ackedNanos() > lostUntilNanos && ack.ackedNanos() < overdueNanos);
     }
 
     private static boolean isCoolingDown(GroupView group) {

@@ -263,7 +263,7 @@ public final class FaultScenarioRunner {
         HistoryChecker.CheckResult checkResult = verifier.checkHistory(switches, storedIds(verifier));
         checkLostWrites(checkResult);
         violations.addAll(RunVerifier.twoWriters(checkResult));
-        violations.addAll(verifier.staleReads(checkResult, 0));
+        violations.addAll(verifier.staleReads(checkResult.staleReads(), 0));
         return new Result(
                 cluster.spec().engine(),
                 scenario,

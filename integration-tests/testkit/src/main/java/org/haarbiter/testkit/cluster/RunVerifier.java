@@ -87,9 +87,9 @@ public final class RunVerifier {
      *
      * @param acceptedMillis a longer staleness that the caller accepts; 0 for none
      */
-    public List<String> staleReads(HistoryChecker.CheckResult history, long acceptedMillis) {
+    public List<String> staleReads(List<HistoryChecker.StaleRead> reads, long acceptedMillis) {
         long maxStaleMillis = Math.max(acceptedMillis, 2 * leaseMillis(cluster));
-        return history.staleReads().stream()
+        return reads.stream()
                 .filter(r -> r.staleMillis() > maxStaleMillis)
                 .limit(MAX_MESSAGES)
                 .map(r -> String.format(
@@ -103,7 +103,8 @@ public final class RunVerifier {
                 .toList();
     }
 
-    static long leaseMillis(TestCluster cluster) {
+    /** The lease of the cluster's timing profile, in ms. */
+    public static long leaseMillis(TestCluster cluster) {
         return Timing.Profile.valueOf(cluster.spec().profile().toUpperCase(Locale.ROOT))
                 .timing()
                 .leaseMillis();
