@@ -68,10 +68,9 @@ final class ClientEviction {
      */
     void update(Observation server, Goal goal, boolean cutOff, long nowNanos) {
         cutOffEndNanos = cutOff ? Math.min(cutOffEndNanos, nowNanos + periodNanos) : UNSET;
-        // Not indefinitely: without masters there is no successor, and the server's reads are current.
-        nextCutOffNanos = cutOff && nowNanos < cutOffEndNanos
-                ? Math.min(nextCutOffNanos, nowNanos + CUT_OFF_INTERVAL_NANOS)
-                : UNSET;
+        // Rarely after the period: if the masters are down, there is no successor, and the reads are current.
+        long intervalNanos = Math.max(CUT_OFF_INTERVAL_NANOS, nowNanos < cutOffEndNanos ? 0 : periodNanos);
+        nextCutOffNanos = cutOff && periodNanos > 0 ? Math.min(nextCutOffNanos, nowNanos + intervalNanos) : UNSET;
         TargetRole role = goal.role();
         if (periodNanos == 0 || role == TargetRole.OBSERVE) {
             return;
