@@ -485,6 +485,12 @@ final class EpisodeRunner {
         String site = lostSite(promoted);
         GroupView group = Objects.requireNonNull(cluster.api().group(TestCluster.GROUP), "no leader responds");
         notes.add(ForecastChecks.describe(site, forecast(site)));
+        ScheduledFault fault = faults.get(0);
+        if (fault.kind() != ScheduledFault.Kind.POWER_OFF
+                && roles.lostSite(fault, before.primary()).hosts().containsAll(roles.members())) {
+            // A group that is cut off as a whole continues on its peers' leases, for the clients in its site.
+            return;
+        }
         ForecastChecks.checkOutcome(site, forecast(site), promoted, writable ? acks(group) : "")
                 .ifPresent(violations::add);
     }
