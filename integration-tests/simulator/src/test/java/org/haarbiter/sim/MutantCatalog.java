@@ -227,8 +227,7 @@ final class MutantCatalog {
                     master("rules/selection/ProofBuilder"),
                     "earlier.plus(loss)",
                     "loss"),
-            mutant(
-                    Script.SHORT_LEASE_EXPIRES,
+            scenarioMutant(
                     "the leader grants a longer lease than it waits for",
                     master("observed/LeaseLedger"),
                     "arrivedNanos - shortenedNanos",
@@ -454,10 +453,8 @@ final class MutantCatalog {
                     agent("FencingPolicy"),
                     "return commitsWaitForAcks(server, state, requiredAcks)",
                     "return server.state() == ServerState.HUNG ? Long.MIN_VALUE : commitsWaitForAcks(server, state, requiredAcks)"),
-            mutant(
-                    Script.BUSY_PRIMARY_LOSES_AGENT,
+            scenarioMutant(
                     "a restarted agent does not fence a busy primary that has not responded yet",
-                    SPLIT_BRAIN,
                     agent("FencingPolicy"),
                     "ServerState.UNKNOWN && !writable)",
                     "ServerState.UNKNOWN && state.writableEpoch() == 0 && !state.enablingWrites())"),
@@ -1228,18 +1225,16 @@ final class MutantCatalog {
                     List.of(".filter(r -> !r.mayBeClone(group))", ""),
                     627_890_243,
                     1),
-            new Mutant(
+            scenarioMutant(
                     "a replica whose step has failed never reports that its acks are off",
                     agent("Reconciler"),
-                    List.of("&& (replica.sendsAcks() || followsWithoutAcks)", ""),
-                    727_890_912,
-                    1),
-            new Mutant(
+                    "&& (replica.sendsAcks() || followsWithoutAcks)",
+                    ""),
+            scenarioMutant(
                     "a MariaDB commit counts as completed although it waits",
                     master("observed/HighWaterMarks"),
-                    List.of("report.waitingMillis() > 0", "false"),
-                    1_727_890_100,
-                    1),
+                    "report.waitingMillis() > 0",
+                    "false"),
             new Mutant(
                     "a sealed replica that had stopped its acks hides a semi-sync client outside the group",
                     master("rules/acks/UnmanagedAcksRule"),
@@ -1258,18 +1253,16 @@ final class MutantCatalog {
                     List.of("&& !wasResynced(received, tracked.mark, primary)", ""),
                     702_100_163,
                     1),
-            new Mutant(
+            scenarioMutant(
                     "a lost candidate brings back cancelled commits that its selection gave up",
                     master("rules/acks/UnreplicatedCommitsRule"),
-                    List.of("|| predatesSelection(primary, group)", ""),
-                    702_202_144,
-                    1),
-            new Mutant(
+                    "|| predatesSelection(primary, group)",
+                    ""),
+            scenarioMutant(
                     "a mark from before its selection makes a Redis primary count as restored",
                     master("observed/HighWaterMarks"),
-                    List.of("|| isFromBeforeSelection(mark, group, received)", ""),
-                    733_456_911,
-                    1),
+                    "|| isFromBeforeSelection(mark, group, received)",
+                    ""),
             new Mutant(
                     "a Redis candidate that was fenced twice waits for a history that it has forgotten",
                     agent("Reconciler"),
