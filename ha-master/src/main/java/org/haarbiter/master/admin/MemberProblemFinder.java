@@ -168,7 +168,7 @@ final class MemberProblemFinder {
         MemberReport unconnected = snapshot.unconnected().get(member);
         if (!fresh && unconnected != null) {
             found.add(escalateIfPrimary(unconnectedProblem(unconnected), role));
-        } else if (role.equals("primary") && observed.isPrimaryAgentRestarting()) {
+        } else if (role.equals("primary") && report.node() == null && observed.isPrimaryAgentRestarting()) {
             found.add(Problem.warning(
                     ProblemCode.AGENT_UNREACHABLE,
                     "The agent was stopped, and has left the server writable for the next one.",
