@@ -248,7 +248,7 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
                                         + " agent(s) have joined with a fleet token, and are ignored until an admin accepts them, such as "
                                         + pending.get(0).label() + ".",
                                 "Review them with 'hactl certificate list'. Accept those that you expect with 'hactl member"
-                                        + " accept GROUP MEMBER' or '--file', and revoke the certificates of the others.")
+                                        + " accept GROUP MEMBER --reason ...', and revoke the certificates of the others.")
                         .withCommand("certificate list"));
     }
 
