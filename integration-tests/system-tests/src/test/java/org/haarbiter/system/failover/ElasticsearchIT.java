@@ -42,7 +42,7 @@ class ElasticsearchIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final int WRITES = 100;
 
-    /** The writes per second while nodes restart, which takes most of the processor time. */
+    /** The writes per second while nodes restart, which takes most of the CPU time. */
     private static final int STEADY_WRITES = 20;
 
     /** What an agent logs when it blocks its cluster's writes or kills its node. */
