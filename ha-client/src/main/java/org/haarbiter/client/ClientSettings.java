@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class ClientSettings {
     static final List<String> NAMES =
-            List.of("haMasters", "haGroup", "haPassword", "haCaFile", "haWaitMillis", "haCommitTable");
+            List.of("haMasters", "haGroup", "haPassword", "haCluster", "haWaitMillis", "haCommitTable");
 
     private static final Pattern URL =
             Pattern.compile("(mysql|mariadb)://([^/?,@()]+)(/[^?]*)?(?:\\?(.*))?", Pattern.DOTALL);
@@ -44,7 +44,10 @@ final class ClientSettings {
     final List<Endpoint> masters = new ArrayList<>();
     final String group;
     final @Nullable String password;
-    final @Nullable String caFile;
+
+    /** The pins of the cluster's CAs; empty if the masters are not authenticated. */
+    final List<String> clusterPins;
+
     final long waitMillis;
     final @Nullable String commitTable;
 
@@ -99,7 +102,7 @@ final class ClientSettings {
                 "[A-Za-z0-9][\\w.-]{0,62}",
                 "the group's name, unless the URL's host begins with GROUP-rw");
         password = own.get("haPassword");
-        caFile = own.get("haCaFile");
+        clusterPins = own.containsKey("haCluster") ? pins(own.get("haCluster")) : List.of();
         waitMillis = Long.parseLong(read("haWaitMillis", DEFAULT_WAIT_MILLIS, "[1-9]\\d{2,5}", "100 to 999999"));
         // With its database, because a session may change its default one.
         commitTable = own.containsKey("haCommitTable")
@@ -115,6 +118,15 @@ final class ClientSettings {
         properties.putAll(driverProperties);
         properties.setProperty(ServerConnection.SERVER_PROPERTY, server.toString());
         return properties;
+    }
+
+    private static List<String> pins(String text) throws SQLException {
+        if (!text.matches("[0-9a-f]{40}(,[0-9a-f]{40})*")) {
+            // Not quoted, because it may be a whole join token.
+            throw invalid("haCluster must be 40 hexadecimal digits, as 'hactl group show' prints them, or several such"
+                    + " pins separated by commas; got " + text.length() + " characters.");
+        }
+        return List.of(text.split(",", -1));
     }
 
     private static boolean isOwn(String key) throws SQLException {

@@ -6,7 +6,6 @@ import java.sql.SQLTransientConnectionException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -19,28 +18,22 @@ import org.jspecify.annotations.Nullable;
 /**
  * What this process knows of one group's primary, and its connections and transactions there. Thread-safe.
  *
- * <p>Invariant: a route is used only if no later one has been seen, and while a master that belongs to a quorum reports
- * it. Otherwise the connections are left alone, as if there were no client.
+ * <p>Invariant: a route is used only while {@link RouteSelector} finds it current. Otherwise the connections are left alone, as if there were no client.
  */
 final class GroupRouter {
     private static final System.Logger LOG = System.getLogger(GroupRouter.class.getName());
 
-    /**
-     * How long the first connections wait for a master. It allows for a TLS handshake in a JVM that has just started.
-     */
-    private static final long FIRST_ROUTE_NANOS = TimeUnit.SECONDS.toNanos(2);
-
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
     private final String group;
-    private final List<MasterLink> links;
+    private final MasterWatcher watcher;
     private final long createdNanos = System.nanoTime();
 
     // Not a monitor, on which a waiting virtual thread would block its carrier.
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
 
-    private final Map<MasterLink, PrimaryRoute> reports = new HashMap<>();
+    private final RouteSelector selector;
     private final Set<ServerConnection> connections = new HashSet<>();
 
     /** The masters that wait for this process's transactions, with the epoch of the switchover. */
@@ -51,62 +44,50 @@ final class GroupRouter {
 
     private @Nullable PrimaryRoute newest;
     private @Nullable Endpoint lastPrimary;
-    private boolean answered;
     private long writableEpoch;
     private long polledNanos = createdNanos - POLL_NANOS;
 
-    GroupRouter(String group, List<MasterLink> links) {
+    GroupRouter(String group, MasterWatcher watcher) {
         this.group = group;
-        this.links = links;
+        this.watcher = watcher;
+        this.selector = new RouteSelector(group, watcher.masters());
     }
 
     /** Handles a master's message. The route is null if the group is not managed. */
     void onRoute(MasterLink link, @Nullable PrimaryRoute route) {
-        update(() -> {
-            if (route == null) {
-                onUnmanaged(link);
-                return;
-            }
-            boolean pushed = reports.put(link, route) != null;
-            if (route.state == PrimaryRoute.State.DRAINING) {
+        select(() -> {
+            if (route != null && route.state == PrimaryRoute.State.DRAINING) {
                 draining.put(link, route.epoch);
             }
-            if (newest == null || newest.isBefore(route)) {
-                LOG.log(Level.INFO, "Group " + group + ": " + route + ".");
-                if (pushed) {
-                    // It takes a quorum to commit a change.
-                    link.confirm();
-                }
-                follow(route);
-            } else if (!route.isBefore(newest)
-                    && link.isConfirmed()
-                    && (!route.primary.equals(newest.primary) || route.lossless != newest.lossless)) {
-                // The address or the policy may change within an epoch.
-                follow(route);
-            }
-            answered |= link.isConfirmed();
+            selector.onRoute(link.status, route, System.nanoTime());
         });
     }
 
-    private void onUnmanaged(MasterLink link) {
-        reports.remove(link);
-        if (link.isConfirmed() && reports.keySet().stream().noneMatch(MasterLink::isConfirmed)) {
-            if (newest != null || !answered) {
-                LOG.log(Level.WARNING, "The masters manage no SQL group " + group + ", so the URL's host is used.");
-            }
-            // A group that is adopted again may begin at a lower epoch.
-            newest = null;
-            lastPrimary = null;
-            writableEpoch = 0;
-            answered = true;
-        }
+    void onMastersChanged() {
+        select(() -> selector.reconsider(System.nanoTime()));
     }
 
-    private void follow(PrimaryRoute route) {
+    /** Gives the selector an input, and follows its result. */
+    @SuppressWarnings("ReferenceEquality")
+    private void select(Runnable input) {
+        update(() -> {
+            input.run();
+            if (selector.selected() != newest) {
+                follow(selector.selected());
+            }
+        });
+    }
+
+    private void follow(@Nullable PrimaryRoute route) {
+        PrimaryRoute previous = newest;
         newest = route;
-        lastPrimary = route.holdsTransactions() ? null : route.primary;
+        lastPrimary = route == null || route.holdsTransactions() ? null : route.primary;
+        boolean corrected = route != null && previous != null && route.corrects(previous);
+        if (route == null || corrected) {
+            writableEpoch = 0;
+        }
         for (ServerConnection connection : new ArrayList<>(connections)) {
-            if (connection.isSupersededBy(route)) {
+            if (route != null && (corrected || connection.isSupersededBy(route))) {
                 connection.supersede();
             }
         }
@@ -121,11 +102,11 @@ final class GroupRouter {
                 Level.WARNING,
                 "Group " + group + " is in the state '" + state
                         + "', which this ha-client does not know, so its connections are not routed meanwhile. Upgrade ha-client.");
-        update(() -> reports.remove(link));
+        select(() -> selector.withdraw(link.status, System.nanoTime()));
     }
 
     void onDisconnected(MasterLink link) {
-        update(() -> reports.remove(link));
+        select(() -> selector.withdraw(link.status, System.nanoTime()));
     }
 
     /** The route to use; null if no master vouches for one. */
@@ -135,28 +116,18 @@ final class GroupRouter {
     }
 
     private @Nullable PrimaryRoute confirmedRoute() {
-        for (Map.Entry<MasterLink, PrimaryRoute> report : reports.entrySet()) {
-            if (newest != null
-                    && !report.getValue().isBefore(newest)
-                    && report.getKey().isConfirmed()) {
-                return newest;
-            }
-        }
-        return null;
+        return selector.current(System.nanoTime());
     }
 
     /** True while the masters have had no time to report the group's first route. */
     boolean awaitsFirstRoute() {
-        return locked(() -> !answered
-                && System.nanoTime() - createdNanos < FIRST_ROUTE_NANOS
-                && !links.stream().allMatch(link -> link.failure() != null));
+        return !locked(selector::isDecided) && watcher.expectsFirstRoute(createdNanos);
     }
 
     /** A sentence for the operator if {@link #current} is null. */
     String explainMissingRoute() {
-        return links.stream().anyMatch(MasterLink::isConfirmed)
-                ? "The masters manage no SQL group of this name."
-                : Objects.requireNonNullElse(links.get(0).failure(), "No master has confirmed a quorum.");
+        return Objects.requireNonNullElse(
+                watcher.explainMissingQuorum(), "The masters manage no SQL group of this name, or disagree about it.");
     }
 
     /** The primary of the newest route, unless it is known to be replaced. */

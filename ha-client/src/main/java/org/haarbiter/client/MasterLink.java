@@ -3,25 +3,21 @@ package org.haarbiter.client;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
-import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.lang.System.Logger.Level;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
-import java.security.KeyStore;
-import java.security.cert.Certificate;
-import java.security.cert.CertificateFactory;
+import java.sql.SQLException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import javax.net.ssl.SSLContext;
-import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
-import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,10 +28,7 @@ final class MasterLink implements Runnable {
     private static final System.Logger LOG = System.getLogger(MasterLink.class.getName());
 
     /** A master sends a message every second, also without a quorum. */
-    private static final int TIMEOUT_MILLIS = 5_000;
-
-    /** Bridges the election of a leader. A master that is cut off for longer may have missed a failover. */
-    private static final long CONFIRMATION_NANOS = TimeUnit.SECONDS.toNanos(3);
+    static final int TIMEOUT_MILLIS = 5_000;
 
     /** The longest names then fit the port's limit of 2 KB for a command. */
     private static final int GROUPS_PER_COMMAND = 25;
@@ -50,6 +43,8 @@ final class MasterLink implements Runnable {
 
     private static final int MAX_FIELD_BYTES = 4_096;
 
+    final MasterStatus status;
+
     private final Endpoint master;
     private final ClientSettings settings;
     private final MasterWatcher watcher;
@@ -57,81 +52,77 @@ final class MasterLink implements Runnable {
     /** Null until the master has been sent the password. Guarded by this. */
     private @Nullable Socket ready;
 
-    private volatile long confirmedUntilNanos = System.nanoTime();
-
-    /** Why the last attempt to reach the master has failed; null if it has not. */
-    private volatile @Nullable String failure;
-
-    /** True once the address has proved to be a master's Sentinel port. */
-    private boolean recognized;
+    private volatile boolean stopped;
+    private volatile boolean connecting;
 
     MasterLink(Endpoint master, ClientSettings settings, MasterWatcher watcher) {
         this.master = master;
         this.settings = settings;
         this.watcher = watcher;
+        this.status = new MasterStatus(master, !settings.clusterPins.isEmpty(), System.nanoTime());
     }
 
-    /** True if the master has recently been part of a quorum, so that its routes are current. */
-    boolean isConfirmed() {
-        return System.nanoTime() - confirmedUntilNanos < 0;
+    void start() {
+        Thread thread = new Thread(this, "ha-client " + master);
+        thread.setDaemon(true);
+        thread.start();
     }
 
-    void confirm() {
-        confirmedUntilNanos = System.nanoTime() + CONFIRMATION_NANOS;
+    /** Ends the thread at the master's next message, or after a timeout. */
+    void stop() {
+        stopped = true;
     }
 
-    @Nullable
-    String failure() {
-        return failure;
+    /** True if the first attempt has got as far as a TCP connection, and the master has not responded yet. */
+    boolean isInFirstHandshake() {
+        return connecting && status.identity() == null && status.failure() == null;
+    }
+
+    private boolean isNeeded() {
+        return !stopped && watcher.isNeeded();
     }
 
     @Override
     public void run() {
-        while (watcher.isNeeded()) {
+        while (isNeeded()) {
+            String failure = "The master " + master + " is no longer watched.";
             try (Socket socket = new Socket()) {
                 socket.setSoTimeout(TIMEOUT_MILLIS);
                 socket.setTcpNoDelay(true);
                 socket.connect(master.resolve(), TIMEOUT_MILLIS);
-                listen(settings.caFile == null ? socket : secure(socket, settings.caFile));
+                connecting = true;
+                listen(status.authenticated ? ClusterVerifier.handshake(socket, master) : socket);
             } catch (IOException | GeneralSecurityException | IllegalArgumentException e) {
-                String text = "Cannot watch the master " + master + ": " + e.getMessage()
-                        + (recognized ? "." : ". Check that this is its sentinel address, and haCaFile.");
-                LOG.log(failure != null ? Level.DEBUG : Level.WARNING, text);
-                failure = text;
+                failure = "Cannot watch the master " + master + ": " + e.getMessage()
+                        + (status.identity() != null
+                                ? "."
+                                : ". Check that this is its sentinel address, and that haCluster is as"
+                                        + " 'hactl group show' prints it.");
+                // A rejected certificate is news even after another failure.
+                boolean known = e instanceof GeneralSecurityException
+                        ? failure.equals(status.failure())
+                        : status.failure() != null;
+                LOG.log(known || stopped ? Level.DEBUG : Level.WARNING, failure);
             }
             synchronized (this) {
                 ready = null;
             }
-            confirmedUntilNanos = System.nanoTime();
-            watcher.onDisconnected(this);
+            watcher.onDisconnected(this, failure);
             // At random, so that a restarted master does not get all its clients at once.
             LockSupport.parkNanos(
                     TimeUnit.MILLISECONDS.toNanos(ThreadLocalRandom.current().nextInt(200, 2_000)));
         }
     }
 
-    private Socket secure(Socket plain, String caFile) throws IOException, GeneralSecurityException {
-        KeyStore authorities = KeyStore.getInstance(KeyStore.getDefaultType());
-        authorities.load(null, null);
-        try (InputStream file = new FileInputStream(caFile)) {
-            for (Certificate authority : CertificateFactory.getInstance("X.509").generateCertificates(file)) {
-                authorities.setCertificateEntry("ca-" + authorities.size(), authority);
-            }
+    private void listen(Socket socket) throws IOException, GeneralSecurityException {
+        InputStream input = new BufferedInputStream(socket.getInputStream());
+        if (socket instanceof SSLSocket) {
+            write(socket, List.of("ARBITER", "TRUST"));
+            ClusterVerifier.verify(
+                    settings.clusterPins,
+                    read(input),
+                    ((SSLSocket) socket).getSession().getPeerCertificates());
         }
-        TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-        trust.init(authorities);
-        SSLContext context = SSLContext.getInstance("TLS");
-        context.init(null, trust.getTrustManagers(), null);
-        SSLSocket socket = (SSLSocket) context.getSocketFactory().createSocket(plain, master.host, master.port, true);
-        SSLParameters parameters = socket.getSSLParameters();
-        // The same CA signs the agents' certificates.
-        parameters.setEndpointIdentificationAlgorithm("HTTPS");
-        socket.setSSLParameters(parameters);
-        socket.startHandshake();
-        return socket;
-    }
-
-    private void listen(Socket socket) throws IOException {
         if (settings.password != null) {
             write(socket, List.of("AUTH", settings.password));
         }
@@ -139,26 +130,69 @@ final class MasterLink implements Runnable {
             ready = socket;
         }
         watch(watcher.groups());
-        InputStream input = new BufferedInputStream(socket.getInputStream());
-        while (watcher.isNeeded()) {
+        String readsGroup = "";
+        ReadRoutes reads = ReadRoutes.NONE;
+        while (isNeeded()) {
             List<String> message = read(input);
-            if (message.size() >= 2 && message.get(0).equals("quorum")) {
-                failure = null;
-                recognized = true;
+            String kind = message.size() < 2 ? "" : message.get(0);
+            if (kind.equals("master") && message.size() >= 4) {
+                watcher.onIdentity(this, identity(message));
+            } else if (kind.equals("quorum")) {
+                if (!status.isConnected()) {
+                    String address = socket.getRemoteSocketAddress().toString().replaceFirst(".*/", "");
+                    watcher.onIdentity(this, new MasterStatus.Identity("", address, Map.of()));
+                }
+                watcher.onQuorumCheck(this, message.get(1).equals("1"));
                 // A switchover waits only for the processes that are alive.
                 send(List.of("PING"));
-                if (message.get(1).equals("1")) {
-                    confirm();
-                }
-            } else if (message.size() >= 2 && message.get(0).equals("unmanaged")) {
+            } else if (kind.equals("unmanaged")) {
                 watcher.onRoute(this, message.get(1), null);
-            } else if (message.size() >= 7 && message.get(0).equals("route")) {
-                onRoute(message);
+            } else if (kind.equals("readers") && message.size() >= 4) {
+                readsGroup = message.get(1);
+                reads = ReadRoutes.parse(message);
+            } else if (kind.equals("route") && message.size() >= 7) {
+                onRoute(message, readsGroup.equals(message.get(1)) ? reads : ReadRoutes.NONE);
             }
         }
     }
 
-    private void onRoute(List<String> message) {
+    private static MasterStatus.Identity identity(List<String> message) {
+        List<String> pairs = pairs(message, 3);
+        Map<String, Endpoint> roster = new HashMap<>();
+        for (int i = 0; i < pairs.size(); i += 2) {
+            roster.put(pairs.get(i), endpoint(pairs.get(i + 1)));
+        }
+        return new MasterStatus.Identity(message.get(1), message.get(2), roster);
+    }
+
+    /**
+     * The fields of the pairs that follow their number at this index.
+     *
+     * @throws IllegalArgumentException if the message has fewer
+     */
+    static List<String> pairs(List<String> message, int index) {
+        int count = Integer.parseInt(message.get(index));
+        if (count < 0 || count > (message.size() - index - 1) / 2) {
+            throw new IllegalArgumentException(
+                    "its message '" + message.get(0) + "' does not have " + count + " pairs");
+        }
+        return message.subList(index + 1, index + 1 + 2 * count);
+    }
+
+    /**
+     * Parses an address in a message.
+     *
+     * @throws IllegalArgumentException if it is not {@code HOST:PORT}
+     */
+    static Endpoint endpoint(String text) {
+        try {
+            return Endpoint.parse("an address in its message", text, 0);
+        } catch (SQLException e) {
+            throw new IllegalArgumentException("its message has the address '" + text + "'; expected HOST:PORT", e);
+        }
+    }
+
+    private void onRoute(List<String> message, ReadRoutes reads) {
         PrimaryRoute.State state = PrimaryRoute.State.named(message.get(3));
         if (state == null) {
             watcher.onUnknownState(this, message.get(1), message.get(3));
@@ -172,7 +206,8 @@ final class MasterLink implements Runnable {
                         Long.parseLong(message.get(2)),
                         state,
                         primary,
-                        message.get(6).equals("1")));
+                        message.get(6).equals("1"),
+                        reads));
     }
 
     /** Requests the routes of these groups, now and after each change. */

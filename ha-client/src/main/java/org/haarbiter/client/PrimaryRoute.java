@@ -1,9 +1,10 @@
 package org.haarbiter.client;
 
 import java.util.Locale;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** What a master has committed about a group's primary. Immutable. */
+/** What a master has committed about a group's primary, and the servers for its readers. Immutable. */
 final class PrimaryRoute {
     /** The states of one epoch, in the order in which they can follow each other. */
     enum State {
@@ -33,22 +34,49 @@ final class PrimaryRoute {
     /** True if every later primary must have the writes that this one acknowledges. */
     final boolean lossless;
 
+    final ReadRoutes reads;
+
     final long receivedNanos = System.nanoTime();
 
-    PrimaryRoute(long epoch, State state, Endpoint primary, boolean lossless) {
+    PrimaryRoute(long epoch, State state, Endpoint primary, boolean lossless, ReadRoutes reads) {
         this.epoch = epoch;
         this.state = state;
         this.primary = primary;
         this.lossless = lossless;
+        this.reads = reads;
     }
 
     boolean isBefore(PrimaryRoute other) {
         return epoch != other.epoch ? epoch < other.epoch : state.compareTo(other.state) < 0;
     }
 
+    /** True if this route cannot follow the other one in a group's history, so that their epochs do not compare. */
+    boolean corrects(PrimaryRoute other) {
+        return isBefore(other) || (!other.isBefore(this) && !primary.equals(other.primary));
+    }
+
     /** True if new transactions must wait for another route. */
     boolean holdsTransactions() {
         return state == State.DRAINING || state == State.SEALING;
+    }
+
+    /** Ignores when the routes were received. */
+    @Override
+    public boolean equals(@Nullable Object other) {
+        if (!(other instanceof PrimaryRoute)) {
+            return false;
+        }
+        PrimaryRoute route = (PrimaryRoute) other;
+        return route.epoch == epoch
+                && route.state == state
+                && route.primary.equals(primary)
+                && route.lossless == lossless
+                && route.reads.equals(reads);
+    }
+
+    @Override
+    public int hashCode() {
+        return Objects.hash(epoch, state, primary, lossless, reads);
     }
 
     @Override
