@@ -6,7 +6,7 @@
   <parent><groupId>org.haarbiter</groupId><artifactId>ha-arbiter</artifactId><version>1.0.0-rc.1</version></parent>
   <artifactId>ha-client</artifactId>
   <name>HA Arbiter: JDBC client</name>
-  <description>A JDBC driver that keeps MySQL and MariaDB connections on the primary of an HA Arbiter group.</description>
+  <description>Socket factories and a DataSource that connect JDBC applications to the primary of an HA Arbiter group.</description>
 
   <properties>
     <maven.compiler.release>11</maven.compiler.release>
@@ -18,12 +18,10 @@
     <dependency><groupId>org.jspecify</groupId><artifactId>jspecify</artifactId><scope>provided</scope></dependency>
     <dependency><groupId>com.mysql</groupId><artifactId>mysql-connector-j</artifactId><scope>provided</scope></dependency>
     <dependency><groupId>org.mariadb.jdbc</groupId><artifactId>mariadb-java-client</artifactId><scope>provided</scope></dependency>
-    <dependency><groupId>org.springframework</groupId><artifactId>spring-context</artifactId><scope>provided</scope></dependency>
   </dependencies>
 
   <build>
     <resources>
-      <resource><directory>src/main/resources</directory></resource>
       <resource><directory>..</directory><includes><include>LICENSE</include></includes><targetPath>META-INF</targetPath></resource>
     </resources>
   </build>

@@ -1,7 +1,12 @@
 package org.haarbiter.client;
 
+import static org.haarbiter.client.SqlQueries.execute;
+import static org.haarbiter.client.SqlQueries.queryValue;
+
 import java.lang.System.Logger.Level;
+import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
@@ -36,28 +41,73 @@ final class CommitTable {
     private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
     private final String table;
-    private final ClientSettings settings;
-    private final GroupRouter router;
     private final String id = "x'" + UUID.randomUUID().toString().replace("-", "") + "'";
     private long sequence;
     private boolean hasRow;
+    private boolean tracksCommits;
 
-    CommitTable(String table, ClientSettings settings, GroupRouter router) {
-        this.table = table;
-        this.settings = settings;
-        this.router = router;
+    private CommitTable(String name) {
+        this.table = "`" + name.replace(".", "`.`") + "`";
     }
 
-    /** Throws unless the table is usable. The session must have no open transaction. */
-    void verify(ServerConnection server) throws SQLException {
-        try {
-            server.queryValue("SELECT id, seq, checks, used FROM " + table + " LIMIT 0");
-            if (!server.jdbc().getAutoCommit()) {
-                server.jdbc().commit();
+    /** The row of a session that is being borrowed. The first call verifies the table, and prepares the session. */
+    static CommitTable of(RoutedSocket socket, DriverSession session) throws SQLException {
+        CommitTable row = socket.commitTable;
+        if (row != null && (row.tracksCommits || !session.supportsStateTracking())) {
+            return row;
+        }
+        // MySQL cannot begin to track in a transaction, which a pool's validation query may have opened.
+        boolean idle = !session.isInTransaction();
+        if (row == null) {
+            String name = Objects.requireNonNull(socket.settings.commitTable);
+            row = new CommitTable(name);
+            row.verify(session.connection, name);
+            if (idle && session.isInTransaction()) {
+                execute(session.connection, "ROLLBACK");
             }
+            socket.commitTable = row;
+        }
+        if (idle && session.supportsStateTracking()) {
+            trackCommits(session.connection);
+            row.tracksCommits = true;
+        }
+        return row;
+    }
+
+    private void verify(Connection connection, String name) throws SQLException {
+        String engine;
+        try {
+            queryValue(connection, "SELECT id, seq, checks, used FROM " + table + " LIMIT 0");
+            engine = queryValue(
+                    connection,
+                    "SELECT ENGINE FROM information_schema.TABLES WHERE TABLE_SCHEMA = '"
+                            + name.replace(".", "' AND TABLE_NAME = '") + "'");
         } catch (SQLException e) {
             throw describe(e);
         }
+        if (!engine.equalsIgnoreCase("InnoDB")) {
+            // Its row would survive the rollback of a transaction.
+            throw describe(ClientSettings.invalid("its engine must be InnoDB, got '" + engine + "'."));
+        }
+    }
+
+    private static void trackCommits(Connection connection) throws SQLException {
+        if (!queryValue(connection, "SELECT VERSION()").contains("MariaDB")) {
+            execute(connection, "SET SESSION session_track_gtids = OWN_GTID");
+            return;
+        }
+        String tracked = queryValue(connection, "SELECT @@session.session_track_system_variables");
+        if (!tracked.equals("*")) {
+            execute(
+                    connection,
+                    "SET SESSION session_track_system_variables = 'last_gtid" + (tracked.isEmpty() ? "" : ",") + tracked
+                            + "'");
+        }
+    }
+
+    /** True if the server reports a change of the session's state whenever the session commits a write. */
+    boolean tracksCommits() {
+        return tracksCommits;
     }
 
     /** True for a missing table, column or privilege. */
@@ -71,10 +121,10 @@ final class CommitTable {
     }
 
     /** Writes the next number in the open transaction. Returns false if that cannot write to the table. */
-    boolean mark(ServerConnection server) throws SQLException {
+    boolean mark(Connection connection) throws SQLException {
         sequence++;
         try {
-            server.execute(upsert(sequence, 0, "seq = " + sequence));
+            execute(connection, upsert(sequence, 0, "seq = " + sequence));
             return true;
         } catch (SQLException e) {
             if (!CANNOT_MARK.contains(e.getErrorCode())) {
@@ -88,31 +138,31 @@ final class CommitTable {
      * Records that a marked transaction has committed. The first one has added a row, so it removes those of
      * connections that are gone.
      */
-    void onCommitted(ServerConnection server) {
+    void onCommitted(Connection connection, RoutedSocket socket) {
         boolean added = !hasRow;
         hasRow = true;
         try {
             for (int i = 0; added && i < REMOVALS_PER_CONNECTION; i++) {
-                removeExpiredRow(server);
+                removeExpiredRow(connection, socket);
             }
         } catch (SQLException e) {
             LOG.log(Level.WARNING, "Cannot remove the expired rows of " + table + ": " + e.getMessage());
         }
     }
 
-    private void removeExpiredRow(ServerConnection server) throws SQLException {
+    private void removeExpiredRow(Connection connection, RoutedSocket socket) throws SQLException {
         try {
             // By key, because deleting a range would lock the gaps that transactions write to.
-            String expired = server.queryValue("SELECT HEX(id) FROM " + table + " WHERE " + EXPIRED + " LIMIT 1");
+            String expired = queryValue(connection, "SELECT HEX(id) FROM " + table + " WHERE " + EXPIRED + " LIMIT 1");
             if (!expired.isEmpty()) {
-                server.execute("DELETE FROM " + table + " WHERE id = x'" + expired + "' AND " + EXPIRED);
+                execute(connection, "DELETE FROM " + table + " WHERE id = x'" + expired + "' AND " + EXPIRED);
             }
         } finally {
             try {
-                server.execute("COMMIT");
+                execute(connection, "COMMIT");
             } catch (SQLException e) {
                 // It may have an open transaction that the application knows nothing of.
-                server.abandon();
+                socket.abandon();
                 LOG.log(Level.DEBUG, "Cannot end the removal from " + table, e);
             }
         }
@@ -122,39 +172,38 @@ final class CommitTable {
      * The outcome of the last marked transaction. Waits for up to {@code haWaitMillis}, and adds its last error to the
      * commit's.
      */
-    Outcome resolve(SQLException commitError) {
-        PrimaryConnector connector =
-                new PrimaryConnector(settings, router, server -> server.jdbc().setAutoCommit(true));
-        long deadline = connector.deadline();
+    Outcome resolve(DriverSession lost, RoutedSocket socket, SQLException commitError) {
+        long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(socket.settings.waitMillis);
+        GroupRouter router = socket.router;
+        SQLException failure = null;
         try {
-            while (true) {
-                ServerConnection server = connector.begin(true, deadline);
-                try {
-                    return ask(server, deadline);
-                } catch (SQLException e) {
-                    connector.discard();
-                    if (System.nanoTime() - deadline >= 0) {
-                        throw e;
+            while (System.nanoTime() - deadline < 0) {
+                PrimaryRoute route = router.current();
+                if (route == null || router.admitsSocket(route)) {
+                    // Not from the pool, which may have no connection left.
+                    try (Connection connection = lost.openAnother(PrimaryConnector.millisUntil(deadline))) {
+                        return ask(connection, router, deadline);
+                    } catch (SQLException e) {
+                        failure = e;
                     }
-                    LOG.log(Level.DEBUG, "Asking again for the outcome of a commit", e);
-                } finally {
-                    router.end(connector);
                 }
-                router.pause(router.current(), RETRY_NANOS);
+                router.pause(route, RETRY_NANOS);
             }
         } catch (SQLException e) {
-            commitError.addSuppressed(e);
-            return Outcome.UNKNOWN;
-        } finally {
-            connector.close(false);
+            failure = e;
         }
+        if (failure != null) {
+            commitError.addSuppressed(failure);
+        }
+        return Outcome.UNKNOWN;
     }
 
-    private Outcome ask(ServerConnection server, long deadline) throws SQLException {
+    private Outcome ask(Connection connection, GroupRouter router, long deadline) throws SQLException {
         // Not a query timeout, whose KILL would make MariaDB report a write that no replica has.
-        server.jdbc().setNetworkTimeout(Runnable::run, PrimaryConnector.millisUntil(deadline));
-        server.execute(upsert(0, 1, "checks = checks + 1"));
-        String stored = server.queryValue("SELECT seq FROM " + table + " WHERE id = " + id);
+        connection.setNetworkTimeout(Runnable::run, PrimaryConnector.millisUntil(deadline));
+        connection.setAutoCommit(true);
+        execute(connection, upsert(0, 1, "checks = checks + 1"));
+        String stored = queryValue(connection, "SELECT seq FROM " + table + " WHERE id = " + id);
         if (stored.equals(Long.toString(sequence))) {
             hasRow = true;
             return Outcome.COMMITTED;

@@ -4,26 +4,36 @@ import java.lang.System.Logger.Level;
 import java.sql.SQLException;
 import java.sql.SQLTransientConnectionException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
-import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.WeakHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What this process knows of one group's primary, and its connections and transactions there. Thread-safe.
+ * What this process knows of one group's primary, and its sockets and borrowed connections there. Thread-safe.
  *
- * <p>Invariant: a route is used only while {@link RouteSelector} finds it current. Otherwise the connections are left alone, as if there were no client.
+ * <p>Invariant: a route is used only while {@link RouteSelector} finds it current. Otherwise the connections are left
+ * alone, as if there were no client.
  */
 final class GroupRouter {
     private static final System.Logger LOG = System.getLogger(GroupRouter.class.getName());
 
-    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+    /** Twice the time for which the JVM caches a name. */
+    private static final long STALE_NAME_NANOS = TimeUnit.SECONDS.toNanos(60);
+
+    /** True once a connection has had {@code haCommitTable}, which needs an {@link HaDataSource}. */
+    final AtomicBoolean expectsWrapper = new AtomicBoolean();
+
+    volatile boolean hasWrapper;
 
     private final String group;
     private final MasterWatcher watcher;
@@ -34,18 +44,27 @@ final class GroupRouter {
     private final Condition changed = lock.newCondition();
 
     private final RouteSelector selector;
-    private final Set<ServerConnection> connections = new HashSet<>();
+
+    /** Weak, so that a connection that the application has dropped is collected. It includes closed sockets. */
+    private final Set<RoutedSocket> sockets = Collections.newSetFromMap(new WeakHashMap<>());
 
     /** The masters that wait for this process's transactions, with the epoch of the switchover. */
     private final Map<MasterLink, Long> draining = new HashMap<>();
 
-    /** The connections with a statement or transaction in progress, and the threads that have begun them. */
-    private final Map<PrimaryConnector, Thread> transactions = new HashMap<>();
+    /** The borrowed connections whose sockets are open, and the threads that have borrowed them. */
+    private final Map<BorrowedConnection, Thread> borrowed = new WeakHashMap<>();
+
+    /** The threads that have a borrowed connection, and wait for the pool to give them another. */
+    private int nestedBorrowers;
+
+    /** The route that all sockets have been checked against; null if one has been opened without a route since. */
+    private @Nullable PrimaryRoute enforced;
+
+    private @Nullable Endpoint formerPrimary;
+    private long replacedNanos;
 
     private @Nullable PrimaryRoute newest;
     private @Nullable Endpoint lastPrimary;
-    private long writableEpoch;
-    private long polledNanos = createdNanos - POLL_NANOS;
 
     GroupRouter(String group, MasterWatcher watcher) {
         this.group = group;
@@ -75,21 +94,33 @@ final class GroupRouter {
             if (selector.selected() != newest) {
                 follow(selector.selected());
             }
+            PrimaryRoute route = confirmedRoute();
+            if (route != null && route != enforced) {
+                enforced = route;
+                sockets.forEach(socket -> closeIfReplaced(socket, route));
+                // A connection that is never given back delays only one switchover.
+                borrowed.keySet().removeIf(connection -> connection.socket.isClosed());
+            }
         });
     }
 
     private void follow(@Nullable PrimaryRoute route) {
-        PrimaryRoute previous = newest;
-        newest = route;
-        lastPrimary = route == null || route.holdsTransactions() ? null : route.primary;
-        boolean corrected = route != null && previous != null && route.corrects(previous);
-        if (route == null || corrected) {
-            writableEpoch = 0;
+        if (route != null && newest != null && !newest.primary.equals(route.primary)) {
+            formerPrimary = newest.primary;
+            replacedNanos = System.nanoTime();
         }
-        for (ServerConnection connection : new ArrayList<>(connections)) {
-            if (route != null && (corrected || connection.isSupersededBy(route))) {
-                connection.supersede();
-            }
+        newest = route;
+        lastPrimary = route != null && route.state == PrimaryRoute.State.STEADY ? route.primary : null;
+    }
+
+    /**
+     * Also closes a socket from the time without a route that reaches the primary through a proxy or a virtual IP, which
+     * looks like one to a replica. Its successor connects directly.
+     */
+    private static void closeIfReplaced(RoutedSocket socket, PrimaryRoute route) {
+        if (route.state == PrimaryRoute.State.SEALING
+                || (route.state != PrimaryRoute.State.DRAINING && !socket.leadsTo(route.primary))) {
+            socket.abandon();
         }
     }
 
@@ -136,8 +167,10 @@ final class GroupRouter {
         return locked(() -> lastPrimary);
     }
 
-    void forgetLastPrimary() {
-        update(() -> lastPrimary = null);
+    /** The primary before the last switch, while a cached name may still lead to it. */
+    @Nullable
+    Endpoint recentlyReplacedPrimary() {
+        return locked(() -> System.nanoTime() - replacedNanos < STALE_NAME_NANOS ? formerPrimary : null);
     }
 
     /** False if that is unknown. */
@@ -145,10 +178,7 @@ final class GroupRouter {
         return locked(() -> newest != null && newest.lossless);
     }
 
-    /**
-     * Waits for up to this time, unless the {@link #current} route is no longer the given one, or has just become
-     * writable.
-     */
+    /** Waits for up to this time, unless the {@link #current} route is no longer the given one. */
     @SuppressWarnings({"ReferenceEquality", "WaitNotInLoop"})
     void pause(@Nullable PrimaryRoute seen, long nanos) throws SQLException {
         lock.lock();
@@ -165,71 +195,91 @@ final class GroupRouter {
         }
     }
 
-    /**
-     * True if the primary of this route has become writable. The masters announce that only after the first writes, so
-     * the connections take turns to ask the server.
-     */
-    boolean isPromoted(PrimaryRoute route, ServerConnection connection) throws SQLException {
-        if (locked(this::takeTurn) && locked(() -> writableEpoch < route.epoch) && connection.isWritable()) {
-            update(() -> writableEpoch = Math.max(writableEpoch, route.epoch));
-        }
-        return locked(() -> writableEpoch >= route.epoch);
-    }
-
-    private boolean takeTurn() {
-        long now = System.nanoTime();
-        boolean due = now - polledNanos >= POLL_NANOS;
-        polledNanos = due ? now : polledNanos;
-        return due;
+    /** The error at the end of a wait that began at this {@link System#nanoTime}. */
+    SQLException noPrimary(@Nullable PrimaryRoute route, long startNanos, @Nullable Exception cause) {
+        return new SQLTransientConnectionException(
+                "Group " + group + " has had no usable primary for "
+                        + TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos) + " ms: "
+                        + (route == null ? "no master reports one" : route) + ". Run 'hactl why " + group + "'.",
+                "08001",
+                cause);
     }
 
     /**
-     * Tracks a connection from before its first packet. Returns the epoch of the newest known primary, or 0 if none is
-     * known.
+     * True if a new socket may connect to this route's primary. During a drain, the pool may have to open one for a
+     * nested borrower, on a thread of its own.
      */
-    long register(ServerConnection connection) {
-        return locked(() -> {
-            connections.add(connection);
-            return newest == null ? 0 : newest.epoch - (newest.holdsTransactions() ? 1 : 0);
-        });
+    boolean admitsSocket(PrimaryRoute route) {
+        return route.state == PrimaryRoute.State.STEADY
+                || (route.state == PrimaryRoute.State.DRAINING && locked(() -> nestedBorrowers > 0));
     }
 
-    void unregister(ServerConnection connection) {
-        locked(() -> connections.remove(connection));
-    }
-
-    /** Counts a transaction or a statement, unless the {@link #current} route is no longer the given one. */
+    /** Tracks a socket from before it connects. Closes it if the {@link #current} route is no longer the given one. */
     @SuppressWarnings("ReferenceEquality")
-    boolean tryBegin(PrimaryConnector connector, @Nullable PrimaryRoute seen) {
+    void register(RoutedSocket socket, @Nullable PrimaryRoute seen) {
+        boolean unchanged = locked(() -> {
+            enforced = seen == null ? null : enforced;
+            return confirmedRoute() == seen && sockets.add(socket);
+        });
+        if (!unchanged) {
+            socket.abandon();
+        }
+    }
+
+    /** Forgets a socket that has never had a session. */
+    void unregister(RoutedSocket socket) {
+        locked(() -> sockets.remove(socket));
+    }
+
+    /** The sockets that have not been collected. */
+    List<RoutedSocket> sockets() {
+        return locked(() -> new ArrayList<>(sockets));
+    }
+
+    boolean hasOpenSockets() {
+        return locked(() -> sockets.stream().anyMatch(socket -> !socket.isClosed()));
+    }
+
+    /**
+     * True if this thread may borrow a connection. One that has another must not wait for a drain, which waits for that
+     * other one.
+     */
+    boolean admitsBorrower(@Nullable PrimaryRoute route) {
+        return route == null
+                || route.state == PrimaryRoute.State.STEADY
+                || (route.state == PrimaryRoute.State.DRAINING
+                        && locked(() -> borrowed.containsValue(Thread.currentThread())));
+    }
+
+    /** True if this thread has a borrowed connection. It must then call {@link #endNestedBorrow}. */
+    boolean beginNestedBorrow() {
         return locked(() -> {
-            boolean unchanged = confirmedRoute() == seen;
-            if (unchanged) {
-                begin(connector);
-            }
-            return unchanged;
+            boolean nested = borrowed.containsValue(Thread.currentThread());
+            nestedBorrowers += nested ? 1 : 0;
+            return nested;
         });
     }
 
-    /** Counts work that cannot wait for a switch. */
-    void begin(PrimaryConnector connector) {
-        locked(() -> transactions.put(connector, Thread.currentThread()));
+    void endNestedBorrow() {
+        locked(() -> nestedBorrowers--);
+    }
+
+    /** Counts a connection as work that a switchover waits for, unless it is lost or a switch has begun. */
+    boolean tryBorrow(BorrowedConnection connection) {
+        return locked(() -> {
+            boolean admitted = !connection.socket.isClosed() && admitsBorrower(confirmedRoute());
+            if (admitted) {
+                borrowed.put(connection, Thread.currentThread());
+            }
+            return admitted;
+        });
     }
 
     /** Idempotent. */
-    void end(PrimaryConnector connector) {
-        if (locked(() -> transactions.remove(connector) != null && transactions.isEmpty() && !draining.isEmpty())) {
+    void endBorrow(BorrowedConnection connection) {
+        if (locked(() -> borrowed.remove(connection) != null && borrowed.isEmpty() && !draining.isEmpty())) {
             update(() -> {});
         }
-    }
-
-    /**
-     * True if this thread may begin a transaction. One that is nested in another must not wait for a drain, which waits
-     * for the outer one.
-     */
-    boolean admits(PrimaryRoute route) {
-        return !route.holdsTransactions()
-                || (route.state == PrimaryRoute.State.DRAINING
-                        && locked(() -> transactions.containsValue(Thread.currentThread())));
     }
 
     private <T extends @Nullable Object> T locked(Supplier<T> action) {
@@ -248,7 +298,7 @@ final class GroupRouter {
         try {
             change.run();
             changed.signalAll();
-            if (transactions.isEmpty()) {
+            if (borrowed.isEmpty()) {
                 idle.putAll(draining);
                 draining.clear();
             }

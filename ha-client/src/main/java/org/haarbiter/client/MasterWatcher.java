@@ -100,7 +100,9 @@ final class MasterWatcher {
     /** False for good once the watcher has been unused for a while. */
     boolean isNeeded() {
         synchronized (RUNNING) {
-            if (users == 0 && System.nanoTime() - releasedNanos > LINGER_NANOS) {
+            if (users == 0
+                    && System.nanoTime() - releasedNanos > LINGER_NANOS
+                    && routers.values().stream().noneMatch(GroupRouter::hasOpenSockets)) {
                 RUNNING.remove(key, this);
                 return false;
             }

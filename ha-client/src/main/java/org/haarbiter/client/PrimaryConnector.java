@@ -1,221 +1,196 @@
 package org.haarbiter.client;
 
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
-import java.security.cert.CertificateException;
 import java.sql.SQLException;
 import java.sql.SQLTransientConnectionException;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Holds one connection to a group's primary, and replaces it after a switch. For one thread at a time; any thread may
- * abort it.
- */
+/** Opens one socket for a driver: to the group's primary, or to the server of a statement that it cancels. */
 final class PrimaryConnector {
-    /** Prepares the session of a new connection. */
-    interface Initializer {
-        void initialize(ServerConnection server) throws SQLException;
+    /** Applies the driver's socket options, and connects the socket to its address. */
+    interface Dialer {
+        void connect(RoutedSocket socket) throws IOException;
     }
-
-    /** The connect timeout for a primary that no master vouches for, after which the URL's host is tried. */
-    private static final int LAST_PRIMARY_CONNECT_MILLIS = 1_000;
 
     private static final long MIN_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
     private static final long MAX_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-    /** Too many connections, for the server or the account. Waiting would hide that from the operator. */
-    private static final String REJECTED = "08004";
+    /** For this long after a socket is closed, its driver may still be about to cancel a statement of that session. */
+    private static final long LATE_KILL_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final ClientSettings settings;
-    private final GroupRouter router;
-    private final Initializer initializer;
-    private volatile @Nullable ServerConnection server;
-    private volatile boolean closed;
+    private final Object configuration;
+    private final int waitMillis;
+    private final Dialer dialer;
+    private final long startNanos = System.nanoTime();
+    private final long deadline;
 
-    PrimaryConnector(ClientSettings settings, GroupRouter router, Initializer initializer) {
+    /**
+     * Starts the wait.
+     *
+     * @param configuration the driver's object with the parameters, which it passes again to cancel a statement
+     * @param timeoutMillis the driver's connect or login timeout; 0 for none
+     */
+    PrimaryConnector(ClientSettings settings, Object configuration, int timeoutMillis, Dialer dialer) {
         this.settings = settings;
-        this.router = router;
-        this.initializer = initializer;
-    }
-
-    /** The connection, which may lead to a former primary; null if there is none or it is closed. */
-    @Nullable
-    ServerConnection existing() {
-        ServerConnection current = server;
-        return current == null || current.isClosed() ? null : current;
-    }
-
-    /** The {@link System#nanoTime} until which a request that starts now may wait for a primary. */
-    long deadline() {
-        return System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(settings.waitMillis);
+        this.configuration = configuration;
+        this.waitMillis = shorter(settings.waitMillis, timeoutMillis);
+        this.dialer = dialer;
+        this.deadline = startNanos + TimeUnit.MILLISECONDS.toNanos(waitMillis);
     }
 
     /**
-     * Waits until no switch is in progress, and returns a connection to the primary. The caller must call
-     * {@link GroupRouter#end} when its transaction is over.
-     *
-     * @param writable true to also wait while the primary is read-only without a switch, when it could otherwise serve
-     *     reads
+     * True if this thread is within the driver's method. A driver tells its socket factory in no other way whether it
+     * opens a session or sends a KILL.
      */
-    ServerConnection begin(boolean writable, long deadline) throws SQLException {
-        long startNanos = System.nanoTime();
-        SQLException failure = null;
-        while (true) {
-            if (closed) {
-                throw RoutedConnection.closedError("The connection is closed.");
+    static boolean isCalledBy(Class<?> type, String method) {
+        return StackWalker.getInstance()
+                .walk(frames -> frames.anyMatch(frame -> frame.getClassName().equals(type.getName())
+                        && frame.getMethodName().equals(method)));
+    }
+
+    /** Waits until the group has a writable primary, and connects to it. Without a route, uses the URL's host. */
+    RoutedSocket openSession() throws SQLException {
+        MasterWatcher watcher = MasterWatcher.acquire(settings);
+        try {
+            GroupRouter router = watcher.router(settings.group);
+            if (settings.commitTable != null) {
+                HaDataSource.expectFor(router, settings.group);
             }
+            return awaitPrimary(router);
+        } finally {
+            // From now on the open socket keeps the watcher running.
+            watcher.release();
+        }
+    }
+
+    @SuppressWarnings("ReferenceEquality")
+    private RoutedSocket awaitPrimary(GroupRouter router) throws SQLException {
+        IOException failure = null;
+        while (true) {
             PrimaryRoute route = router.current();
-            if (route == null ? !router.awaitsFirstRoute() : router.admits(route)) {
+            // Half of a short timeout is left for the URL's host.
+            boolean early = System.nanoTime() - startNanos < (deadline - startNanos) / 2;
+            if (route == null ? !(early && router.awaitsFirstRoute()) : router.admitsSocket(route)) {
+                Endpoint server = route == null ? serverWithoutRoute(router) : route.primary;
                 try {
-                    ServerConnection ready = attempt(route, writable, deadline);
-                    if (ready != null && router.tryBegin(this, route)) {
-                        return ready;
-                    }
-                } catch (SQLException e) {
-                    ServerConnection failed = discard();
-                    if (!isTransient(e) && (failed == null || !failed.isSuperseded())) {
-                        throw e;
+                    return open(router, server, route);
+                } catch (IOException e) {
+                    if (route == null && server == settings.name && router.current() == null) {
+                        throw withoutRoute(router, "cannot be reached: " + e.getMessage(), e);
                     }
                     failure = e;
-                } catch (RuntimeException e) {
-                    // Its session may be incomplete.
-                    discard();
-                    throw e;
                 }
             }
             long now = System.nanoTime();
             if (now - deadline >= 0) {
-                throw new SQLTransientConnectionException(
-                        "Group " + settings.group + " has had no usable primary for "
-                                + TimeUnit.NANOSECONDS.toMillis(now - startNanos) + " ms: "
-                                + (route == null ? "no master reports one" : route)
-                                + ". Run 'hactl why " + settings.group + "'.",
-                        "08001",
-                        failure);
+                throw router.noPrimary(route, startNanos, failure);
             }
             // A new route ends the pause. Without one, it prolongs an outage by at most 5%.
             long waitedNanos = Math.min(now - startNanos, route == null ? Long.MAX_VALUE : now - route.receivedNanos);
-            router.pause(route, Math.min(MAX_PAUSE_NANOS, MIN_PAUSE_NANOS + waitedNanos / 20));
+            router.pause(
+                    route, Math.min(deadline - now, Math.min(MAX_PAUSE_NANOS, MIN_PAUSE_NANOS + waitedNanos / 20)));
         }
-    }
-
-    /** Returns null if the server is not ready yet. */
-    private @Nullable ServerConnection attempt(@Nullable PrimaryRoute route, boolean writable, long deadline)
-            throws SQLException {
-        ServerConnection current = existing();
-        if (current == null || (route != null && !current.address.equals(route.primary))) {
-            discard();
-            current = route == null ? openWithoutRoute(deadline) : open(route.primary, route, millisUntil(deadline));
-            initializer.initialize(current);
-        }
-        if (route != null && route.state == PrimaryRoute.State.PROMOTING && !router.isPromoted(route, current)) {
-            return null;
-        }
-        if (writable && !current.isWritable()) {
-            if (route == null) {
-                discard();
-            }
-            return null;
-        }
-        return current;
     }
 
     /**
-     * Prefers the last known primary: the name may be cached from before a switch, and its DNS servers may be the
-     * masters.
+     * The last known primary may have become a replica, which a socket cannot tell. So it is used only if the URL's host
+     * is certainly worse: unknown, as when the masters are its DNS servers, or cached from before the last switch.
      */
-    private ServerConnection openWithoutRoute(long deadline) throws SQLException {
+    private Endpoint serverWithoutRoute(GroupRouter router) throws SQLException {
         Endpoint last = router.lastPrimary();
-        SQLException lastFailure = null;
-        if (last != null) {
-            try {
-                ServerConnection candidate = open(last, null, LAST_PRIMARY_CONNECT_MILLIS);
-                if (candidate.isWritable()) {
-                    return candidate;
-                }
-            } catch (SQLException e) {
-                lastFailure = e;
-            }
-            discard();
-        }
         InetSocketAddress named = settings.name.resolve();
-        if (named.isUnresolved()) {
-            UnknownHostException unknown = new UnknownHostException(settings.name.host);
-            if (last != null) {
-                // The last primary may only be restarting, so this is worth waiting for.
-                unknown.initCause(lastFailure != null ? lastFailure : new IOException(last + " is read-only"));
-            }
-            throw new SQLTransientConnectionException(
-                    "No master reports the primary of group " + settings.group + ", and the host " + settings.name.host
-                            + " is unknown. " + router.explainMissingRoute(),
-                    "08001",
-                    unknown);
+        if (last == null && named.isUnresolved()) {
+            throw withoutRoute(router, "is unknown", new UnknownHostException(settings.name.host));
         }
-        ServerConnection opened =
-                open(new Endpoint(named.getAddress().getHostAddress(), named.getPort()), null, millisUntil(deadline));
-        if (last != null && !last.equals(opened.address) && opened.isWritable()) {
-            router.forgetLastPrimary();
-        }
-        return opened;
+        Endpoint former = router.recentlyReplacedPrimary();
+        return last != null && (named.isUnresolved() || (former != null && named.equals(former.resolve())))
+                ? last
+                : settings.name;
     }
 
-    @SuppressWarnings("ReferenceEquality")
-    private ServerConnection open(Endpoint address, @Nullable PrimaryRoute route, int connectMillis)
-            throws SQLException {
-        ServerConnection opening = new ServerConnection(router, address, connectMillis);
-        server = opening;
-        opening.register();
-        if (closed || router.current() != route) {
-            // It was not registered in time to be closed.
-            opening.supersede();
+    private SQLException withoutRoute(GroupRouter router, String fact, IOException cause) {
+        return new SQLTransientConnectionException(
+                "No master reports the primary of group " + settings.group + ", and the host " + settings.name.host
+                        + " " + fact + ". " + router.explainMissingRoute(),
+                "08001",
+                cause);
+    }
+
+    private RoutedSocket open(GroupRouter router, Endpoint server, @Nullable PrimaryRoute route) throws IOException {
+        IOException failure = new UnknownHostException(server.host);
+        for (InetAddress host : InetAddress.getAllByName(server.host)) {
+            InetSocketAddress address = new InetSocketAddress(host, server.port);
+            try {
+                return dial(
+                        new RoutedSocket(router, settings, waitMillis, server, address, configuration, deadline),
+                        route);
+            } catch (IOException e) {
+                failure = e;
+            }
         }
-        opening.open(settings);
-        return opening;
+        throw failure;
+    }
+
+    private RoutedSocket dial(RoutedSocket socket, @Nullable PrimaryRoute route) throws IOException {
+        try {
+            socket.router.register(socket, route);
+            dialer.connect(socket);
+            return socket;
+        } catch (IOException | RuntimeException e) {
+            socket.router.unregister(socket);
+            socket.abandon();
+            throw e;
+        }
+    }
+
+    /**
+     * Connects to the server of the session whose statement the driver cancels, without waiting. On another server the
+     * KILL would hit an unrelated session, so this fails unless all sessions that it may concern are on the same one.
+     *
+     * @param host the IP address of that server; null if the driver does not tell
+     */
+    RoutedSocket openForKill(@Nullable String host) throws SQLException {
+        MasterWatcher watcher = MasterWatcher.acquire(settings);
+        try {
+            GroupRouter router = watcher.router(settings.group);
+            PrimaryRoute route = router.current();
+            List<RoutedSocket> sessions = router.sockets().stream()
+                    .filter(socket -> socket.belongsTo(configuration) && socket.wasOpenWithin(LATE_KILL_NANOS))
+                    .filter(socket -> host == null || socket.host().equals(host))
+                    .collect(Collectors.toList());
+            if (sessions.stream().allMatch(RoutedSocket::isClosed)
+                    || sessions.stream()
+                                    .map(socket -> socket.address)
+                                    .distinct()
+                                    .count()
+                            > 1) {
+                throw new IOException("its server may have been replaced");
+            }
+            RoutedSocket session = sessions.get(0);
+            return dial(
+                    new RoutedSocket(router, settings, waitMillis, session.server, session.address, null, deadline),
+                    route);
+        } catch (IOException e) {
+            throw new SQLTransientConnectionException(
+                    "Cannot cancel a statement in group " + settings.group + ": " + e.getMessage() + ".", "08001", e);
+        } finally {
+            watcher.release();
+        }
+    }
+
+    /** The shorter of two timeouts, of which 0 or less means none. */
+    static int shorter(int first, int second) {
+        return first <= 0 || second <= 0 ? Math.max(0, Math.max(first, second)) : Math.min(first, second);
     }
 
     static int millisUntil(long deadline) {
         return (int) Math.max(1, TimeUnit.NANOSECONDS.toMillis(deadline - System.nanoTime()));
-    }
-
-    /** False for an error that a switch will not end, such as a wrong password or certificate. */
-    private static boolean isTransient(SQLException error) {
-        // The drivers also use the SQLSTATE of a lost connection when they reject a server themselves.
-        boolean reported = error.getErrorCode() > 0;
-        for (Throwable cause = error; cause != null; cause = cause.getCause()) {
-            if (cause instanceof CertificateException
-                    || (cause instanceof UnknownHostException && cause.getCause() == null)) {
-                return false;
-            }
-            reported |= cause instanceof IOException;
-        }
-        return reported && ServerConnection.isConnectionError(error) && !REJECTED.equals(error.getSQLState());
-    }
-
-    /** Gives up the connection, so that the next request opens another. Returns it; null if there was none. */
-    @Nullable
-    ServerConnection discard() {
-        ServerConnection current = server;
-        server = null;
-        if (current != null) {
-            current.abandon();
-        }
-        return current;
-    }
-
-    /** Closes the connection for good; with {@code abort}, without waiting for a running statement. */
-    void close(boolean abort) {
-        closed = true;
-        ServerConnection current = server;
-        if (current != null && abort) {
-            current.abandon();
-        } else if (current != null) {
-            current.close();
-        }
-    }
-
-    boolean isClosed() {
-        return closed;
     }
 }

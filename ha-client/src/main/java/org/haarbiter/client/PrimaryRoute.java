@@ -50,16 +50,6 @@ final class PrimaryRoute {
         return epoch != other.epoch ? epoch < other.epoch : state.compareTo(other.state) < 0;
     }
 
-    /** True if this route cannot follow the other one in a group's history, so that their epochs do not compare. */
-    boolean corrects(PrimaryRoute other) {
-        return isBefore(other) || (!other.isBefore(this) && !primary.equals(other.primary));
-    }
-
-    /** True if new transactions must wait for another route. */
-    boolean holdsTransactions() {
-        return state == State.DRAINING || state == State.SEALING;
-    }
-
     /** Ignores when the routes were received. */
     @Override
     public boolean equals(@Nullable Object other) {

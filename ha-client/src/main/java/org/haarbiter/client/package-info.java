@@ -1,6 +1,7 @@
 /**
- * A JDBC driver that keeps the connections of Connector/J or MariaDB Connector/J on a group's primary. Applications use
- * only the URL of {@link org.haarbiter.client.HaDriver}; the other public classes are for the drivers and for Spring.
+ * Connects Connector/J and MariaDB Connector/J to a group's primary. A URL names {@link
+ * org.haarbiter.client.MysqlSocketFactory} or {@link org.haarbiter.client.MariadbSocketFactory}, and {@link
+ * org.haarbiter.client.HaDataSource} wraps the pool. A session never moves to another server.
  */
 @NullMarked
 package org.haarbiter.client;

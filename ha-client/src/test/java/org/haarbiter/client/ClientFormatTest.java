@@ -14,7 +14,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Properties;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
@@ -73,7 +72,7 @@ class ClientFormatTest {
     @MethodSource("versions")
     void acceptsReleasedUrl(Path version) {
         Path released = version.resolve("url.txt");
-        assertThatCode(() -> new ClientSettings(Files.readString(released).strip(), new Properties()))
+        assertThatCode(() -> ClientSettingsTest.parse(Files.readString(released).strip()))
                 .as(ADVICE, released)
                 .doesNotThrowAnyException();
     }
@@ -106,10 +105,9 @@ class ClientFormatTest {
             String host = "127.46.0." + HOSTS.incrementAndGet();
             try (ServerSocket listener = new ServerSocket(0, 1, InetAddress.getByName(host))) {
                 listener.setSoTimeout(TIMEOUT_MILLIS);
-                watcher = MasterWatcher.acquire(new ClientSettings(
-                        "jdbc:ha:mysql://shop-rw/shop?haPassword=secret&haMasters=" + host + ":"
-                                + listener.getLocalPort(),
-                        new Properties()));
+                watcher = MasterWatcher.acquire(
+                        ClientSettingsTest.parse("jdbc:mysql://shop-rw/shop?haPassword=secret&haMasters=" + host + ":"
+                                + listener.getLocalPort()));
                 router = watcher.router("shop");
                 socket = listener.accept();
             }
