@@ -5,6 +5,7 @@ tls: {certificate: member.crt, key: member.key, ca: member-ca.crt}   # HTTPS, wh
 allowed-hosts: [members.example]    # host names that clients use, in addition to IP addresses
 shutdown-delay-millis: 5000         # keeps serving after SIGTERM, until load balancers and DNS have dropped the instance
 masters: ["10.0.1.11:7601", "10.0.2.11:7601", "10.0.3.11:7601"]   # they announce each group's primary
+# cluster-pin: "..."                # authenticates them: the haCluster of 'hactl group show GROUP'
 credentials-file: member-credentials.yaml
 ca-file: ca.crt                     # the CA of the database servers
 connections: 4                      # maximum per group; 20 requests per second need less than one

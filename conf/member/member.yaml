@@ -3,7 +3,8 @@
 listen: "127.0.0.1:8080"
 # allowed-hosts: [members.example]  # host names that clients use, in addition to IP addresses and localhost; others are rejected
 # masters: ["10.0.1.11:7601", "10.0.1.12:7601", "10.0.1.13:7601"]   # their 'sentinel' addresses. Without them, a lost primary blocks
-#                                   # requests for seconds. Secured by sentinel-credentials-file and sentinel-ca-file, if set
+#                                   # requests for seconds. If they require a password, also set sentinel-credentials-file
+# cluster-pin: "..."                # the haCluster of 'hactl group show GROUP'. Without it, the masters are not authenticated
 # dns: ["10.0.1.53:53"]             # servers that resolve the groups' names (default: the system resolver)
 credentials-file: member-credentials.yaml   # 'user:' and 'password:' of an account on all groups, readable by its owner only
 # ca-file: ca.crt                   # the servers' CA. A certificate must include the address that a group's name resolves to,

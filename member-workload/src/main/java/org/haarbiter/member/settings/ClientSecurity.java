@@ -22,10 +22,13 @@ public record ClientSecurity(
 
     /** Reads the optional keys {@code credentials-file} and {@code ca-file}, each with this prefix. */
     static ClientSecurity read(SettingsSection section, String prefix) {
-        String login = prefix + "credentials-file";
         return new ClientSecurity(
-                section.has(login) ? Credentials.read(section, login, section.path(login)) : null,
-                readCa(section, prefix + "ca-file"));
+                readCredentials(section, prefix + "credentials-file"), readCa(section, prefix + "ca-file"));
+    }
+
+    /** Reads an optional key that names a credentials file. */
+    static @Nullable Credentials readCredentials(SettingsSection section, String key) {
+        return section.has(key) ? Credentials.read(section, key, section.path(key)) : null;
     }
 
     /** Reads an optional key that names a CA file, and validates the file. */

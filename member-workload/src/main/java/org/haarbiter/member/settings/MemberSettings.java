@@ -57,7 +57,8 @@ public record MemberSettings(
      *
      * @param masters the masters' Sentinel listeners, which announce the primaries; empty to find these only by their
      *     names
-     * @param masterSecurity for those listeners
+     * @param masterCredentials the login of those listeners; null if they have none
+     * @param clusterPin the {@code haCluster} that authenticates the masters; empty if they have no TLS
      * @param dns the DNS servers for the groups' names; empty for the system resolver
      * @param credentials the account used on all groups
      * @param ca the CA of the servers' certificates; null if servers are not verified
@@ -66,7 +67,8 @@ public record MemberSettings(
      */
     public record Access(
             List<HostPort> masters,
-            ClientSecurity masterSecurity,
+            @Nullable Credentials masterCredentials,
+            String clusterPin,
             List<HostPort> dns,
             Credentials credentials,
             @Nullable Path ca,
@@ -99,6 +101,7 @@ public record MemberSettings(
     private static final HostPort UNUSED_ADDRESS = new HostPort("unused", 1);
     private static final Pattern RANGE = Pattern.compile("(\\d{1,4})-(\\d{1,4})");
     private static final Pattern SERIES = Pattern.compile("[A-Za-z0-9.-]{0,200}\\{}[A-Za-z0-9.-]{0,200}");
+    private static final Pattern PINS = Pattern.compile("[0-9a-f]{40}(,[0-9a-f]{40})*");
     private static final Pattern SCHEMA = Pattern.compile("[A-Za-z0-9_]{1,40}");
     private static final Pattern HOST = Pattern.compile("[A-Za-z0-9]([A-Za-z0-9.-]{0,250}[A-Za-z0-9])?\\.?");
 
@@ -288,7 +291,10 @@ public record MemberSettings(
                 ReadSettings.read(root.section("reads")),
                 new Access(
                         root.hostPorts("masters", 0, 9),
-                        ClientSecurity.read(root, "sentinel-"),
+                        ClientSecurity.readCredentials(root, "sentinel-credentials-file"),
+                        root.has("cluster-pin")
+                                ? root.string("cluster-pin", PINS, "the haCluster of 'hactl group show', 40 hex digits")
+                                : "",
                         root.hostPorts("dns", 0, 9),
                         consumerOnly ? new Credentials("?", "?") : credentials(root),
                         ClientSecurity.readCa(root, "ca-file"),

@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.UnknownHostException;
 import java.sql.Connection;
-import java.sql.Driver;
 import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.sql.SQLFeatureNotSupportedException;
@@ -16,12 +15,11 @@ import java.util.logging.Logger;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
-import org.haarbiter.client.HaDriver;
+import org.haarbiter.client.MysqlSocketFactory;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.member.dns.DnsResolver;
-import org.haarbiter.member.settings.ClientSecurity;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,8 +54,6 @@ final class GroupDataSource implements DataSource {
 
     /** As long as the pool's timeout. The executor decides whether a request waits any longer. */
     private static final String WAIT_MILLIS = "1000";
-
-    private static final Driver HA_CLIENT = new HaDriver();
 
     private final DnsResolver resolver;
     private final HostPort target;
@@ -105,21 +101,28 @@ final class GroupDataSource implements DataSource {
     /**
      * Makes the connections follow the primary that these masters announce. Call it before the first connection.
      *
+     * @param clusterPin empty if the masters have no TLS
      * @param defaultGroup the arbiter's name for the group, unless the target's name begins with {@code GROUP-rw}
      */
-    void followPrimary(List<HostPort> masters, ClientSecurity security, String defaultGroup) {
+    void followPrimary(List<HostPort> masters, @Nullable Credentials login, String clusterPin, String defaultGroup) {
+        routing.setProperty("socketFactory", MysqlSocketFactory.class.getName());
         routing.setProperty(
                 "haMasters", masters.stream().map(HostPort::toString).collect(Collectors.joining(",")));
         routing.setProperty("haWaitMillis", WAIT_MILLIS);
-        if (!target.host().split("\\.", 2)[0].endsWith("-rw")) {
-            routing.setProperty("haGroup", defaultGroup);
+        // Always explicit, because the URL may name an address in place of the target.
+        String label = target.host().split("\\.", 2)[0];
+        routing.setProperty("haGroup", label.endsWith("-rw") ? label.replaceFirst("-rw$", "") : defaultGroup);
+        if (login != null) {
+            routing.setProperty("haPassword", login.password());
         }
-        if (security.credentials() != null) {
-            routing.setProperty("haPassword", security.credentials().password());
+        if (!clusterPin.isEmpty()) {
+            routing.setProperty("haCluster", clusterPin);
         }
-        if (security.ca() != null) {
-            routing.setProperty("haCaFile", security.ca().toString());
-        }
+    }
+
+    /** Whether the connections use {@code ha-client}. */
+    boolean followsPrimary() {
+        return !routing.isEmpty();
     }
 
     /** Records that a caller is waiting for a connection. */
@@ -159,18 +162,16 @@ final class GroupDataSource implements DataSource {
     }
 
     private Connection connect() throws SQLException {
-        Properties properties;
+        Properties properties = new Properties();
+        properties.putAll(routing);
         try {
-            properties = trustStore == null ? account : trustStore.withTrustStore(account);
+            properties.putAll(trustStore == null ? account : trustStore.withTrustStore(account));
         } catch (IOException e) {
             throw new SQLException(ErrorText.of(e), "08001", e);
         }
-        if (!routing.isEmpty()) {
-            Properties routed = new Properties();
-            routed.putAll(properties);
-            routed.putAll(routing);
+        if (followsPrimary()) {
             try {
-                return Objects.requireNonNull(HA_CLIENT.connect("jdbc:ha:mysql://" + target + "/" + options, routed));
+                return DriverManager.getConnection("jdbc:mysql://" + target + "/" + options, properties);
             } catch (SQLException e) {
                 // Without masters it asks the system's resolver, and the configured DNS servers may know more.
                 if (Stream.<Throwable>iterate(e, Objects::nonNull, Throwable::getCause)

@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import javax.sql.DataSource;
+import org.haarbiter.client.HaDataSource;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.core.ShardException;
@@ -39,6 +40,9 @@ final class GroupPool {
     private final HikariDataSource pool;
     private final GroupDataSource source;
 
+    /** The pool, wrapped by {@code ha-client} if the group follows the masters. */
+    private final DataSource lender;
+
     /** The permits of each step; each transaction in progress holds one, with its connection. */
     private final Map<Step, Semaphore> slots = new EnumMap<>(Step.class);
 
@@ -57,6 +61,7 @@ final class GroupPool {
         }
         this.pool = pool;
         this.source = source;
+        this.lender = source.followsPrimary() ? new HaDataSource(pool) : pool;
     }
 
     void onRequest() {
@@ -94,7 +99,7 @@ final class GroupPool {
     }
 
     DataSource dataSource() {
-        return pool;
+        return lender;
     }
 
     DataSource schemaChangeSource() {
@@ -109,7 +114,7 @@ final class GroupPool {
     <T> T executeOnce(String name, boolean transaction, Work<T> work) throws ShardException {
         boolean committing = false;
         source.recordDemand();
-        try (Connection connection = pool.getConnection()) {
+        try (Connection connection = lender.getConnection()) {
             try {
                 if (!transaction) {
                     return work.run(connection);
@@ -149,7 +154,20 @@ final class GroupPool {
             ShardSql.run(connection, "ROLLBACK");
         } catch (SQLException e) {
             LOG.debug("rollback failed; evicting the connection", e);
+            evict(connection);
+        }
+    }
+
+    private void evict(Connection connection) {
+        if (!source.followsPrimary()) {
             pool.evictConnection(connection);
+            return;
+        }
+        try {
+            // The pool does not recognize a wrapped connection, but the wrapper makes it drop an aborted one.
+            connection.abort(Runnable::run);
+        } catch (SQLException e) {
+            LOG.warn("cannot abort a connection whose rollback has failed", e);
         }
     }
 

@@ -117,7 +117,10 @@ final class ShardExecutor implements AutoCloseable {
                     new GroupDataSource(resolver, target, settings.access().credentials(), trustStore);
             if (primary && !settings.access().masters().isEmpty()) {
                 source.followPrimary(
-                        settings.access().masters(), settings.access().masterSecurity(), name);
+                        settings.access().masters(),
+                        settings.access().masterCredentials(),
+                        settings.access().clusterPin(),
+                        name);
             }
             pool.setDataSource(source);
             pool.setTransactionIsolation("TRANSACTION_READ_COMMITTED");

@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Collectors;
-import org.haarbiter.client.HaDriver;
+import org.haarbiter.client.HaDataSource;
 import org.haarbiter.member.breaker.Breaker;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.AccountLockedException;
@@ -185,7 +185,7 @@ public final class ShardReader {
 
     private static <T> Work<T> counted(RemoteReadCounter counter, Work<T> work) {
         return connection -> {
-            String routed = connection.getClientInfo(HaDriver.SERVER_HOST);
+            String routed = connection.getClientInfo(HaDataSource.SERVER_HOST);
             counter.onQuery(
                     routed != null
                             ? routed

@@ -6,7 +6,6 @@ import java.util.List;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.member.dns.DnsResolver;
-import org.haarbiter.member.settings.ClientSecurity;
 import org.junit.jupiter.api.Test;
 
 class GroupDataSourceTest {
@@ -18,7 +17,7 @@ class GroupDataSourceTest {
                 new HostPort("a-rw.invalid", 3306),
                 new Credentials("member", "x"),
                 null);
-        source.followPrimary(List.of(closed), ClientSecurity.NONE, "a");
+        source.followPrimary(List.of(closed), null, "", "a");
         assertThatThrownBy(source::getConnection).hasMessageContaining("DNS server 127.0.0.1:1 did not respond");
     }
 }
