@@ -1,48 +1,61 @@
 package org.haarbiter.bench.peers;
 
+import com.zaxxer.hikari.HikariDataSource;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.Statement;
+import java.util.List;
 import java.util.UUID;
 import java.util.logging.Level;
 import java.util.logging.Logger;
-import java.util.stream.Collectors;
-import org.haarbiter.client.HaDriver;
+import javax.sql.DataSource;
+import org.haarbiter.client.HaDataSource;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.server.TestAccount;
+import org.haarbiter.testkit.workload.BankApplication;
 
-/** The arbiter's route for MySQL and MariaDB: {@code ha-client} with its defaults. */
-final class HaClientRoute extends JdbcRoute {
-    /** The client would warn about each master of an earlier run. The reference keeps the level in effect. */
-    private static final Logger CLIENT_LOG = Logger.getLogger(HaDriver.class.getPackageName());
+/** The arbiter's route for MySQL and MariaDB: {@code ha-client} around HikariCP, both with their defaults. */
+final class HaClientRoute implements ClientRoute {
+    /** The client would warn about each master of an earlier run. The references keep the levels in effect. */
+    private static final List<Logger> QUIET =
+            List.of(Logger.getLogger(HaDataSource.class.getPackageName()), Logger.getLogger("com.zaxxer.hikari"));
 
     static {
-        CLIENT_LOG.setLevel(Level.SEVERE);
+        QUIET.forEach(logger -> logger.setLevel(Level.SEVERE));
     }
 
-    private final String url;
+    /** Starts at the first write, so that its threads inherit the writer's network namespace. */
+    private final HikariDataSource pool = new HikariDataSource();
+
+    private final DataSource source;
     private final int port;
 
     HaClientRoute(TestCluster cluster) {
         // Connections with the same masters and password share their links to the masters, but each route stands for a
         // process on another host. The masters accept any password.
-        url = "jdbc:ha:mysql://%s-rw.ha.invalid/app?%s&haPassword=%s&haMasters=%s"
-                .formatted(
-                        TestCluster.GROUP,
-                        PARAMETERS,
-                        UUID.randomUUID(),
-                        cluster.masters().sentinelAddresses().stream()
-                                .map(HostPort::toString)
-                                .collect(Collectors.joining(",")));
+        pool.setJdbcUrl(BankApplication.clientUrl(
+                        "mysql", TestCluster.GROUP, cluster.masters().sentinelAddresses())
+                + "&sslMode=DISABLED&haPassword=" + UUID.randomUUID());
+        pool.setUsername(TestAccount.APPLICATION.user());
+        pool.setPassword(TestAccount.APPLICATION.password());
+        source = new HaDataSource(pool);
         port = cluster.servers().group().primary().address().port();
     }
 
     @Override
-    String url() {
-        return url;
+    public HostPort write(int writer, long id) throws SQLException {
+        try (Connection connection = source.getConnection();
+                Statement statement = connection.createStatement()) {
+            // Before the write, because a switch may close the connection just after it.
+            HostPort server = new HostPort(connection.getClientInfo(HaDataSource.SERVER_HOST), port);
+            statement.executeUpdate("INSERT INTO writes (id) VALUES (" + id + ")");
+            return server;
+        }
     }
 
     @Override
-    HostPort server(Connection connection) throws SQLException {
-        return new HostPort(connection.getClientInfo(HaDriver.SERVER_HOST), port);
+    public void close() {
+        pool.close();
     }
 }

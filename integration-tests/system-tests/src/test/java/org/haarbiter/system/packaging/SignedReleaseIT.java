@@ -197,8 +197,8 @@ class SignedReleaseIT {
         }
         assertThat(shell("jar -tf " + base + ".jar")).contains("META-INF/LICENSE");
         assertThat(shell("jar -tf " + base + "-sources.jar"))
-                .contains("org/haarbiter/client/HaDriver.java", "META-INF/LICENSE");
-        assertThat(shell("jar -tf " + base + "-javadoc.jar")).contains("org/haarbiter/client/HaDriver.html");
+                .contains("org/haarbiter/client/HaDataSource.java", "META-INF/LICENSE");
+        assertThat(shell("jar -tf " + base + "-javadoc.jar")).contains("org/haarbiter/client/HaDataSource.html");
 
         Path file = directory.resolve(base + ".pom");
         Document pom = DocumentBuilderFactory.newInstance().newDocumentBuilder().parse(file.toFile());

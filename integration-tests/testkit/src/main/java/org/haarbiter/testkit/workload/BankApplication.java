@@ -25,6 +25,8 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 import java.util.stream.Collectors;
+import javax.sql.DataSource;
+import org.haarbiter.client.HaDataSource;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.Polling;
@@ -40,6 +42,7 @@ public final class BankApplication implements AutoCloseable {
     /** The parameter with which {@code ha-client} resolves lost commits. */
     public static final String COMMIT_TABLE_OPTION = "&haCommitTable=app.ha_commits";
 
+    private static final String SOCKET_FACTORY_PREFIX = "socketFactory=org.haarbiter.client.";
     private static final int WRITERS = 8;
     private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
     private static final long READ_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
@@ -78,6 +81,7 @@ public final class BankApplication implements AutoCloseable {
     public record Read(long startNanos, int serverId) {}
 
     private final HikariDataSource pool = new HikariDataSource();
+    private final DataSource source;
     private final Queue<Attempt> attempts = new ConcurrentLinkedQueue<>();
     private final Queue<Read> reads = new ConcurrentLinkedQueue<>();
     private final AtomicLong failedReads = new AtomicLong();
@@ -86,7 +90,8 @@ public final class BankApplication implements AutoCloseable {
     private volatile boolean running = true;
 
     /**
-     * Starts the application, which connects in the background.
+     * Starts the application, which connects in the background. With a {@link #clientUrl}, it wraps its pool as the
+     * guide recommends.
      *
      * @param accounts as given to {@link #createTables}
      */
@@ -95,6 +100,7 @@ public final class BankApplication implements AutoCloseable {
         pool.setJdbcUrl(url);
         pool.setUsername(TestAccount.APPLICATION.user());
         pool.setPassword(TestAccount.APPLICATION.password());
+        source = url.contains(SOCKET_FACTORY_PREFIX) ? new HaDataSource(pool) : pool;
         long intervalNanos = 1_000_000_000L * WRITERS / transfersPerSecond;
         for (int i = 0; i < WRITERS; i++) {
             writers.add(host.threadFactory("bank").newThread(() -> write(intervalNanos)));
@@ -105,20 +111,21 @@ public final class BankApplication implements AutoCloseable {
 
     /** A URL of {@code ha-client}. Its host does not exist, so only the masters can provide a route. */
     public static String clientUrl(String driver, String group, List<HostPort> masters) {
-        return "jdbc:ha:" + driver + "://" + group + "-rw.ha.invalid/app?allowPublicKeyRetrieval=true&haMasters="
+        return "jdbc:" + driver + "://" + group + "-rw.ha.invalid/app?allowPublicKeyRetrieval=true&"
+                + SOCKET_FACTORY_PREFIX + (driver.equals("mysql") ? "Mysql" : "Mariadb") + "SocketFactory&haMasters="
                 + masters.stream().map(HostPort::toString).collect(Collectors.joining(","));
     }
 
     /** Creates the tables unless they exist. Each account takes 1 KB; their number must be a multiple of 1,000. */
     public static void createTables(SqlServer primary, int accounts) throws SQLException {
-        List<String> statements = new ArrayList<>(
-                List.of(
-                        "SET sql_log_bin=1",
-                        "CREATE TABLE IF NOT EXISTS app.accounts (id INT PRIMARY KEY, balance BIGINT NOT NULL, notes TEXT)",
-                        "CREATE TABLE IF NOT EXISTS app.transfers (attempt BIGINT PRIMARY KEY, transfer BIGINT NOT NULL)",
-                        "CREATE TABLE IF NOT EXISTS app.ha_commits (id BINARY(16) PRIMARY KEY, seq BIGINT NOT NULL,"
-                                + " checks INT NOT NULL DEFAULT 0,"
-                                + " used TIMESTAMP NOT NULL DEFAULT CURRENT_TIMESTAMP ON UPDATE CURRENT_TIMESTAMP, KEY (used))"));
+        List<String> statements = new ArrayList<>(List.of(
+                "SET sql_log_bin=1",
+                "CREATE TABLE IF NOT EXISTS app.accounts (id INT PRIMARY KEY, balance BIGINT NOT NULL, notes TEXT)",
+                "CREATE TABLE IF NOT EXISTS app.transfers (attempt BIGINT PRIMARY KEY, transfer BIGINT NOT NULL)",
+                "CREATE TABLE IF NOT EXISTS app.ha_commits (id BINARY(16) PRIMARY KEY, seq BIGINT NOT NULL,"
+                        + " checks INT NOT NULL DEFAULT 0,"
+                        + " used TIMESTAMP NOT NULL DEFAULT CURRENT_TIMESTAMP ON UPDATE CURRENT_TIMESTAMP, KEY (used))"
+                        + " ENGINE=InnoDB"));
         for (int first = 0; first < accounts; first += 1_000) {
             statements.add(
                     "INSERT IGNORE INTO app.accounts WITH RECURSIVE n (i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n"
@@ -151,7 +158,7 @@ public final class BankApplication implements AutoCloseable {
         long endNanos = 0;
         Outcome outcome = Outcome.NOT_COMMITTED;
         String error = "";
-        try (Connection connection = pool.getConnection()) {
+        try (Connection connection = source.getConnection()) {
             connection.setAutoCommit(false);
             int from = ThreadLocalRandom.current().nextInt(accounts - 1);
             update(connection, "UPDATE accounts SET balance = balance + ? WHERE id = ?", -1, from);
@@ -183,7 +190,7 @@ public final class BankApplication implements AutoCloseable {
     private void read() {
         while (running) {
             long startNanos = System.nanoTime();
-            try (Connection connection = pool.getConnection();
+            try (Connection connection = source.getConnection();
                     Statement statement = connection.createStatement();
                     ResultSet rows = statement.executeQuery("SELECT @@server_id")) {
                 rows.next();
