@@ -50,8 +50,9 @@ final class PrimaryConnector {
      * opens a session or sends a KILL.
      */
     static boolean isCalledBy(Class<?> type, String method) {
-        return StackWalker.getInstance()
-                .walk(frames -> frames.anyMatch(frame -> frame.getClassName().equals(type.getName())
+        // The type may inherit the method.
+        return StackWalker.getInstance(StackWalker.Option.RETAIN_CLASS_REFERENCE)
+                .walk(frames -> frames.anyMatch(frame -> frame.getDeclaringClass().isAssignableFrom(type)
                         && frame.getMethodName().equals(method)));
     }
 
