@@ -111,6 +111,11 @@ final class StartHookHandler {
             } else {
                 truncator.arm(goal.stamp());
             }
+            LOG.info(
+                    "the start hook is {} at epoch {}, with the goal {}",
+                    desired.startsWith(DISARMED) ? "off" : "prepared for a crash",
+                    goal.epoch(),
+                    goal.role());
             applied = true;
             lastFailure = "";
         } catch (EngineException e) {
