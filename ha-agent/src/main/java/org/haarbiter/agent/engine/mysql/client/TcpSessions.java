@@ -31,8 +31,6 @@ public final class TcpSessions {
     /** The limit for one response of an inspected server; enough for tens of thousands of accounts or databases. */
     private static final int MAX_RESPONSE_BYTES = 2 << 20;
 
-    private static final byte[] COM_QUIT = {1, 0, 0, 0, 1};
-
     private TcpSessions() {}
 
     /**
@@ -135,9 +133,8 @@ public final class TcpSessions {
 
         @Override
         public void close() {
-            try (tcp) {
-                // Otherwise the server logs an aborted connection.
-                stream.getOutputStream().write(COM_QUIT);
+            try {
+                tcp.close();
             } catch (IOException e) {
                 LOG.debug("closing a session", e);
             }
