@@ -95,14 +95,19 @@ class ConnectivityCheckerTest {
         assertThat(checker.connectivityFailures()).isEmpty();
     }
 
-    @Test
-    void repeatsFailedChecksAtOnceAfterSwitch() {
+    /** Leaves a failure reported whose cause has ended, and whose next check is not due. */
+    private void reportOutdatedFailure() {
         failures.put(B, UNREACHABLE);
         setMembers(Map.of("b", B));
         advanceSeconds(40);
         failures.clear();
         advanceSeconds(1);
         assertThat(checker.connectivityFailures()).containsKey("b");
+    }
+
+    @Test
+    void repeatsFailedChecksAtOnceAfterSwitch() {
+        reportOutdatedFailure();
         checker.onGoal(new Goal(2, 2, new RoleGoal.Observe(false), "").withOtherMembers(new TreeMap<>(Map.of("b", B))));
         advanceSeconds(1);
         assertThat(checker.connectivityFailures()).isEmpty();
@@ -125,12 +130,7 @@ class ConnectivityCheckerTest {
 
     @Test
     void repeatsFailedChecksAtOnceWhenReplicationResumes() {
-        failures.put(B, UNREACHABLE);
-        setMembers(Map.of("b", B));
-        advanceSeconds(40);
-        failures.clear();
-        advanceSeconds(1);
-        assertThat(checker.connectivityFailures()).containsKey("b");
+        reportOutdatedFailure();
         checker.onReceiving(true);
         advanceSeconds(1);
         assertThat(checker.connectivityFailures()).isEmpty();
