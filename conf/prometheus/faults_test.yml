@@ -164,6 +164,18 @@ tests:
         eval_time: 40s
         exp_samples:
           - {labels: '{alertname="ArbiterSiteDown"}', value: 1}
+  - name: a hook that keeps failing after a failover pages
+    interval: 5s
+    input_series:
+      - {series: 'up{job="ha-master", instance="m1"}', values: '1x24'}
+      - {series: 'ha_master_leader{job="ha-master", instance="m1"}', values: '1x24'}
+      - {series: 'ha_group_writable{group="shop", instance="m1"}', values: '1x4 0 1x18'}
+      - {series: 'ha_problems{group="shop", code="HOOK_FAILED", severity="critical"}', values: '_x6 1x18'}
+    promql_expr_test:
+      - expr: count by (alertname, code) (ALERTS{alertstate="firing"})
+        eval_time: 110s
+        exp_samples:
+          - {labels: '{alertname="ArbiterCriticalProblem", code="HOOK_FAILED"}', value: 1}
   - name: two writable servers page
     interval: 5s
     input_series:

@@ -155,7 +155,7 @@ groups:
           runbook_url: '{{ range query "arbiter:problem_codes:info" }}{{ .Labels.url }}{{ end }}#{{ $labels.code | toLower }}'
       # With these problems, clients lose data or service now. This alert and the next yield to the exact condition of ArbiterGroupWithoutPrimary.
       - alert: ArbiterCriticalProblem
-        expr: max by (group, code) (ha_problems{severity="critical", code=~"SPLIT_BRAIN|PRIMARY_ROLLED_BACK|MEMBER_ADDRESS_CHANGED|ENDPOINT_NO_LEADER"}) > 0 unless on (group) max by (group) (ha_group_writable or ha_server_serves_writes) == 0
+        expr: max by (group, code) (ha_problems{severity="critical", code=~"SPLIT_BRAIN|PRIMARY_ROLLED_BACK|MEMBER_ADDRESS_CHANGED|HOOK_FAILED|ENDPOINT_NO_LEADER"}) > 0 unless on (group) max by (group) (ha_group_writable or ha_server_serves_writes) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -164,7 +164,7 @@ groups:
           runbook_url: '{{ range query "arbiter:problem_codes:info" }}{{ .Labels.url }}{{ end }}#{{ $labels.code | toLower }}'
       # The other critical problems of hactl status. FAILOVER_PAUSED is deliberate, and the other excluded codes have their own alerts.
       - alert: ArbiterAtRisk
-        expr: max by (group, code) (ha_problems{severity="critical", code!~"SPLIT_BRAIN|PRIMARY_ROLLED_BACK|MEMBER_ADDRESS_CHANGED|ENDPOINT_NO_LEADER|FAILOVER_PAUSED|GROUP_NOT_ADOPTED|MASS_FAILURE_SUSPECTED|NO_LEADER|TOO_FEW_REPLICAS|NO_ELIGIBLE_CANDIDATE|SEMI_SYNC_NOT_ACTIVE"}) > 0 unless on (group) max by (group) (ha_group_writable or ha_server_serves_writes) == 0
+        expr: max by (group, code) (ha_problems{severity="critical", code!~"SPLIT_BRAIN|PRIMARY_ROLLED_BACK|MEMBER_ADDRESS_CHANGED|HOOK_FAILED|ENDPOINT_NO_LEADER|FAILOVER_PAUSED|GROUP_NOT_ADOPTED|MASS_FAILURE_SUSPECTED|NO_LEADER|TOO_FEW_REPLICAS|NO_ELIGIBLE_CANDIDATE|SEMI_SYNC_NOT_ACTIVE"}) > 0 unless on (group) max by (group) (ha_group_writable or ha_server_serves_writes) == 0
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -33,6 +33,7 @@ import org.haarbiter.master.core.rules.verdict.Remedy;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Pause;
+import org.haarbiter.master.core.state.PendingHooks;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Transition;
 import org.haarbiter.master.core.state.Trigger;
@@ -215,6 +216,7 @@ final class GroupProblemFinder {
                                     + " installation, stop its agent and delete the file 'epoch' there.")
                     .withSubject(member));
         }
+        findFailedHook(group);
         if (LogRecovery.isOutdated(snapshot)) {
             problems.add(
                     blocking == null
@@ -277,6 +279,21 @@ final class GroupProblemFinder {
         findAckProblems(group);
         findFailoverBlockers(group);
         findQuorumOnPrimaryHost(group.primaryMember());
+    }
+
+    private void findFailedHook(Group adoptedGroup) {
+        PendingHooks.Switch failed = adoptedGroup.pendingHooks().lastFailed();
+        if (failed != null) {
+            problems.add(Remedy.run("Once you have done its work by hand", "ack-warning HOOK_FAILED " + name)
+                    .precededBy(
+                            failed.isCurrent(adoptedGroup.epoch())
+                                    ? "Fix the cause: the leader retries the hook until it succeeds."
+                                    : "It is not retried, because a later switch has begun.")
+                    .problem(
+                            ProblemCode.HOOK_FAILED,
+                            Severity.CRITICAL,
+                            Problem.withPeriod("At epoch " + failed.epoch() + ", " + failed.hookFailure())));
+        }
     }
 
     private void findQuorumOnPrimaryHost(Member primary) {

@@ -201,7 +201,7 @@ public final class MasterNode implements AutoCloseable {
         this.history = new AuditHistory(settings.storage().auditFile(), codec);
         this.stamps = stampAuthenticator(settings.security().tls());
         this.shared = new SharedSettingsTracker(settings, Ticker.SYSTEM.nanos());
-        this.hooks = new HookRunner(shared.current().hooks(), new HookListener());
+        this.hooks = new HookRunner(shared.current().hooks(), new HookListener(), Ticker.SYSTEM);
         this.loop = new MasterLoop(
                 shared.current().rules(settings, stamps),
                 settings.quorum(),

@@ -28,7 +28,8 @@ record HookCall(Group group, Switch switchInfo) {
         List<HookCall> due = new ArrayList<>();
         for (Group group : groups) {
             for (Switch each : group.pendingHooks().switches()) {
-                if (each.isHookBeforeDue() || each.isHookAfterDue()) {
+                boolean givenUp = !each.hookFailure().isEmpty() && !each.isCurrent(group.epoch());
+                if (each.isHookBeforeDue() || (each.isHookAfterDue() && !givenUp)) {
                     due.add(new HookCall(group, each));
                 }
             }
@@ -53,14 +54,16 @@ record HookCall(Group group, Switch switchInfo) {
     /**
      * Creates the log entry that records this call after the hook has run.
      *
+     * @param failed true if the hook did not exit with 0
      * @param text the hook's result
      * @param details further details for the audit log
      */
-    FleetEntries.HookFinished toLogEntry(String text, SortedMap<String, String> details, long timestampMillis) {
+    FleetEntries.HookFinished toLogEntry(
+            boolean failed, String text, SortedMap<String, String> details, long timestampMillis) {
         TreeMap<String, String> allDetails = new TreeMap<>(details);
         allDetails.put("hook", hookName());
         return new FleetEntries.HookFinished(
-                group.name(), switchInfo.epoch(), index(), text, allDetails, timestampMillis);
+                group.name(), switchInfo.epoch(), index(), failed, text, allDetails, timestampMillis);
     }
 
     /** The environment variables for the hook's executable. */

@@ -10,6 +10,7 @@ import java.util.concurrent.Executors;
 import java.util.function.LongFunction;
 import java.util.stream.Collectors;
 import org.haarbiter.common.os.DaemonThreads;
+import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.audit.AuditEvent;
@@ -20,12 +21,28 @@ import org.slf4j.LoggerFactory;
 /**
  * Runs due hooks on the leader, on its own threads. Hooks run concurrently across groups and sequentially within a
  * group. Pending hooks are kept in the replicated state, so there is no queue here that could grow. If a hook's
- * completion is not committed, the next leader runs it again: each hook runs at least once.
+ * completion is not committed, the next leader runs it again: each hook runs at least once. A failed "after" hook is
+ * retried until a later switch begins, because its variables then name the wrong primary.
  */
 public final class HookRunner implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HookRunner.class);
     private static final int MAX_CONCURRENT = 8;
     private static final int MAX_QUOTED_CHARS = 300;
+
+    /** Hooks that keep timing out must leave threads for the next switches. */
+    private static final int MAX_CONCURRENT_WITH_RETRY = MAX_CONCURRENT / 2;
+
+    private static final long FIRST_RETRY_NANOS = 1_000_000_000L;
+    private static final long MAX_RETRY_NANOS = 30_000_000_000L;
+    private static final long NEVER = Long.MAX_VALUE;
+
+    /**
+     * A hook that this leader has started.
+     *
+     * @param backoffNanos the delay after its last failure; 0 if it has not failed
+     * @param retryNanos when it may run again; {@link #NEVER} while it runs, and once it is done
+     */
+    private record Attempt(long backoffNanos, long retryNanos) {}
 
     /** Receives hook results. Called on any thread. */
     public interface Listener {
@@ -43,20 +60,23 @@ public final class HookRunner implements AutoCloseable {
 
     private HookSettings settings;
     private final Listener listener;
+    private final Ticker ticker;
     private final ExecutorService executor =
             Executors.newFixedThreadPool(MAX_CONCURRENT, DaemonThreads.factory("hook"));
     private final TreeSet<String> busyGroups = new TreeSet<>();
 
     /** The hooks that this leader has started, by the index of the entry that made each due. */
-    private final TreeSet<Long> startedIndexes = new TreeSet<>();
+    private final TreeMap<Long, Attempt> attempts = new TreeMap<>();
 
     private boolean isLeader;
     private boolean hookFinished;
+    private long nextRetryNanos = NEVER;
     private @Nullable List<AuditEvent> lastSeenEvents;
 
     /** Creates a runner that is idle until this master becomes leader. */
-    public HookRunner(HookSettings settings, Listener listener) {
+    public HookRunner(HookSettings settings, Listener listener, Ticker ticker) {
         this.settings = settings;
+        this.ticker = ticker;
         this.listener = listener;
     }
 
@@ -69,42 +89,60 @@ public final class HookRunner implements AutoCloseable {
     /** Records a gain or loss of leadership. */
     public synchronized void setLeader(boolean leader) {
         isLeader = leader;
-        startedIndexes.clear();
+        attempts.clear();
         lastSeenEvents = null;
     }
 
     /** Starts due hooks, up to the concurrency limit. Does not block; cheap if nothing has changed. */
     public synchronized void startDueHooks(ClusterState state) {
+        long nowNanos = ticker.nanos();
         if (!isLeader
                 || settings.equals(HookSettings.NONE)
-                || (lastSeenEvents == state.recentEvents() && !hookFinished)) {
+                || (lastSeenEvents == state.recentEvents() && !hookFinished && nowNanos < nextRetryNanos)) {
             return;
         }
         lastSeenEvents = state.recentEvents();
         hookFinished = false;
+        nextRetryNanos = NEVER;
         List<HookCall> due = HookCall.due(state.groups().values());
-        due.sort(Comparator.comparingLong(HookCall::index));
-        startedIndexes.retainAll(due.stream().map(HookCall::index).collect(Collectors.toSet()));
+        // First runs come first, and then the retries that have waited longest.
+        due.sort(Comparator.comparingLong(this::dueNanos).thenComparingLong(HookCall::index));
+        attempts.keySet().retainAll(due.stream().map(HookCall::index).collect(Collectors.toSet()));
         HookSettings current = settings;
         for (HookCall call : due) {
             Path program = call.isBefore() ? current.before() : current.after();
-            if (program != null
-                    && !startedIndexes.contains(call.index())
-                    && busyGroups.size() < MAX_CONCURRENT
+            Attempt last = attempts.get(call.index());
+            if (nowNanos < dueNanos(call)) {
+                nextRetryNanos = Math.min(nextRetryNanos, dueNanos(call));
+            } else if (program != null
+                    && (last == null || call.switchInfo().isCurrent(call.group().epoch()))
+                    && busyGroups.size() < (last == null ? MAX_CONCURRENT : MAX_CONCURRENT_WITH_RETRY)
                     && busyGroups.add(call.group().name())) {
-                startedIndexes.add(call.index());
+                attempts.put(call.index(), new Attempt(last == null ? 0 : last.backoffNanos(), NEVER));
                 executor.execute(() -> run(call, program, current));
             }
         }
     }
 
+    private long dueNanos(HookCall call) {
+        Attempt last = attempts.get(call.index());
+        return last == null ? Long.MIN_VALUE : last.retryNanos();
+    }
+
+    private synchronized void scheduleRetry(HookCall call) {
+        attempts.computeIfPresent(call.index(), (index, last) -> {
+            long backoffNanos = Math.min(MAX_RETRY_NANOS, Math.max(FIRST_RETRY_NANOS, 2 * last.backoffNanos()));
+            return new Attempt(backoffNanos, ticker.nanos() + backoffNanos);
+        });
+    }
+
     private void run(HookCall call, Path program, HookSettings current) {
         try {
-            reportResult(
-                    call,
-                    program,
-                    current.veto(),
-                    HookProcess.run(program, call.environment(), current.timeoutMillis()));
+            HookProcess.Result result = HookProcess.run(program, call.environment(), current.timeoutMillis());
+            if (!call.isBefore() && !result.problem().isEmpty()) {
+                scheduleRetry(call);
+            }
+            reportResult(call, program, current.veto(), result);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt(); // this master is stopping; the next leader reruns the hook
         } finally {
@@ -128,12 +166,16 @@ public final class HookRunner implements AutoCloseable {
         if (call.isBefore()) {
             listener.onBeforeHookFinished(group, call.index(), succeeded || !veto ? "" : "vetoed: " + text);
         }
+        if (!succeeded && !call.switchInfo().hookFailure().isEmpty()) {
+            // Retries would flood the audit log.
+            return;
+        }
         TreeMap<String, String> details = new TreeMap<>();
         details.put("exit_code", Integer.toString(result.exitCode()));
         details.put("millis", Long.toString(result.durationMillis()));
         details.put("output", result.output());
         details.put("output_quoted", Boolean.toString(lastLines.length() <= MAX_QUOTED_CHARS));
-        listener.commit(timestampMillis -> call.toLogEntry(text, details, timestampMillis));
+        listener.commit(timestampMillis -> call.toLogEntry(!succeeded, text, details, timestampMillis));
     }
 
     /** Kills the running hooks. */

@@ -239,7 +239,7 @@ class StateCodecTest {
                 new SwitchEntries.SwitchoverUnscheduled("g", 9, "me", "another night", 6),
                 new SwitchEntries.SwitchoverScheduled(
                         "g", new OperatorOverrides.Scheduled(null, 19, "me", "tonight"), 6),
-                new FleetEntries.HookFinished("g", 1, 5, "it ended well", details, 6),
+                new FleetEntries.HookFinished("g", 1, 5, false, "it ended well", details, 6),
                 new MemberEntries.MemberOutOfSync("g", 1, "c", "dead", 6),
                 new MemberEntries.AddressesConfirmed(
                         "g",

@@ -15,6 +15,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.polling.Eventually;
+import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.FleetEntries;
@@ -177,7 +178,7 @@ class HookRunnerTest {
         while (!due.isEmpty()) {
             // Starting a process for each would take minutes on a busy machine.
             HookCall call = due.get(0);
-            log.commit(timestampMillis -> call.toLogEntry("it ended well", new TreeMap<>(), timestampMillis));
+            log.commit(timestampMillis -> call.toLogEntry(false, "it ended well", new TreeMap<>(), timestampMillis));
             due = HookCall.due(log.state().groups().values());
         }
         assertThat(log.runs).hasSize(GROUPS);
@@ -193,7 +194,7 @@ class HookRunnerTest {
             log.startSwitch("g", true);
             log.completeSwitch("g");
         }
-        try (HookRunner runner = new HookRunner(new HookSettings(null, TRUE, 10_000, true, 0), log)) {
+        try (HookRunner runner = new HookRunner(new HookSettings(null, TRUE, 10_000, true, 0), log, Ticker.SYSTEM)) {
             runner.setLeader(true);
             await(log, runner, 2);
         }
@@ -209,7 +210,7 @@ class HookRunnerTest {
         assertThat(before.environment()).containsEntry("HA_HOOK", "before").containsEntry("HA_EPOCH", "2");
         log.apply(new SwitchEntries.PreparationAborted("g", 1, "too slow", 1));
         assertThat(HookCall.due(log.state().groups().values())).isEmpty();
-        log.apply(before.toLogEntry("it ended well", new TreeMap<>(), 1));
+        log.apply(before.toLogEntry(false, "it ended well", new TreeMap<>(), 1));
         assertThat(HookCall.due(log.state().groups().values()))
                 .singleElement()
                 .satisfies(after -> assertThat(after.environment())
@@ -218,6 +219,43 @@ class HookRunnerTest {
                         .containsEntry("HA_OUTCOME", "aborted")
                         .containsEntry("HA_NEW_PRIMARY", "a")
                         .containsEntry("HA_OUTCOME_REASON", "aborted, a stays primary: too slow"));
+    }
+
+    private static void finishDueHook(FakeLog log, boolean failed) {
+        List<HookCall> due = HookCall.due(log.state().groups().values());
+        assertThat(due).hasSize(1);
+        log.apply(due.get(0).toLogEntry(failed, "its result", new TreeMap<>(), 1));
+    }
+
+    @Test
+    void failedHookStaysDueOnlyWhileItsEpochIsCurrent() {
+        FakeLog log = new FakeLog();
+        log.adopt("g");
+        log.startSwitch("g", true);
+        log.completeSwitch("g");
+        finishDueHook(log, true);
+        assertThat(HookCall.due(log.state().groups().values())).hasSize(1);
+        log.startSwitch("g", true);
+        assertThat(HookCall.due(log.state().groups().values())).allMatch(HookCall::isBefore);
+        log.completeSwitch("g");
+        assertThat(log.group("g").pendingHooks().lastFailed()).isNotNull();
+        finishDueHook(log, false);
+        assertThat(log.group("g").pendingHooks().switches()).isEmpty();
+    }
+
+    @Test
+    void acknowledgementEndsOneFailureButHidesNoLaterOne() {
+        FakeLog log = new FakeLog();
+        log.adopt("g");
+        for (int i = 0; i < 2; i++) {
+            log.startSwitch("g", true);
+            log.completeSwitch("g");
+            finishDueHook(log, true);
+            assertThat(log.group("g").pendingHooks().lastFailed()).isNotNull();
+            log.apply(new FleetEntries.WarningAcknowledged("g", "HOOK_FAILED", false, "ann", "moved by hand", 1));
+            assertThat(log.group("g").pendingHooks().switches()).isEmpty();
+            assertThat(log.state().acknowledged().byKey()).isEmpty();
+        }
     }
 
     @Test

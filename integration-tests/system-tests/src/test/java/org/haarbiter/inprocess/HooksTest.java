@@ -9,6 +9,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Objects;
 import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.master.core.state.audit.AuditEvent;
 import org.haarbiter.master.hooks.HookSettings;
 import org.junit.jupiter.api.AfterEach;
@@ -157,6 +158,32 @@ class HooksTest {
         arbiter.await(
                 "its result in the audit log",
                 () -> eventMessages("hook-finished").size() == 1);
+    }
+
+    @Test
+    void failedHookIsCriticalUntilARetrySucceedsOrItIsAcknowledged() throws Exception {
+        start(new HookSettings(null, script("after", "echo $HA_EPOCH >> runs.txt", "[ -e works ]"), 10_000, true, 0));
+        arbiter.server("a").kill();
+        awaitFailedHooks(1);
+        arbiter.await("two retries", () -> lines("runs.txt").size() >= 3);
+        Path works = Files.createFile(directory.resolve("works"));
+        awaitFailedHooks(0);
+        assertThat(lines("runs.txt")).containsOnly("2");
+        assertThat(eventMessages("hook-finished")).hasSize(2);
+
+        Files.delete(works);
+        promote(arbiter.awaitPrimary("a").equals("b") ? "c" : "b");
+        awaitFailedHooks(1);
+        arbiter.command(new AdminCommand.AckWarning(MemoryArbiter.GROUP, "HOOK_FAILED", false, "me@here", "by hand"));
+        awaitFailedHooks(0);
+    }
+
+    private void awaitFailedHooks(int count) {
+        arbiter.await(
+                count + " failed hook(s) in the metrics",
+                () -> arbiter.problemCount(
+                                arbiter.awaitLeader(), MemoryArbiter.GROUP, ProblemCode.HOOK_FAILED, "critical")
+                        == count);
     }
 
     private void promote(String member) {

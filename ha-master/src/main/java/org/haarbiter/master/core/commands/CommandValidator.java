@@ -120,7 +120,13 @@ public final class CommandValidator {
         if (code == null) {
             return CommandOutcome.rejected("no problem code '" + command.code() + "' (hactl check shows the codes)");
         }
-        if (!code.canBeAcknowledged()) {
+        if (code == ProblemCode.HOOK_FAILED) {
+            Group group = snapshot.group();
+            if (group == null || group.pendingHooks().lastFailed() == null) {
+                return CommandOutcome.rejected(
+                        code + " needs the name of a group whose hook has failed (hactl status)");
+            }
+        } else if (!code.canBeAcknowledged()) {
             List<String> allowed = Stream.of(ProblemCode.values())
                     .filter(ProblemCode::canBeAcknowledged)
                     .map(ProblemCode::name)

@@ -11,6 +11,7 @@ import java.util.TreeMap;
 import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.master.core.state.audit.AuditEvent;
 import org.haarbiter.master.core.state.history.ConsecutiveFailovers;
+import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /** The log entries for pauses, downtimes, evacuations and other operator commands on a group, a site or the fleet. */
@@ -201,12 +202,20 @@ public final class FleetEntries {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             String kind = cleared ? "warning-unacknowledged" : "warning-acknowledged";
+            AuditEvent event = event(index, this, 0, kind, actor, code + ": " + reason, details("code", code));
+            if (code.equals(ProblemCode.HOOK_FAILED.name())) {
+                // Not a standing acknowledgement, which would hide the next failure.
+                Group current = state.group(group);
+                return current == null
+                        ? state
+                        : state.with(current.withPendingHooks(current.pendingHooks().withoutFailed()), event);
+            }
             return state.withAcknowledged(state.acknowledged()
                             .with(
                                     group,
                                     code,
                                     cleared ? null : new AcknowledgedWarnings.Acknowledgement(actor, reason)))
-                    .withEvent(event(index, this, 0, kind, actor, code + ": " + reason, details("code", code)));
+                    .withEvent(event);
         }
     }
 
@@ -266,6 +275,7 @@ public final class FleetEntries {
      * @param groupName the group
      * @param epoch the epoch of the switch
      * @param dueIndex the index of the log entry that triggered the hook
+     * @param failed true if the hook did not exit with 0
      * @param text the hook's result
      * @param details the hook and its output; for the audit log only
      */
@@ -274,6 +284,7 @@ public final class FleetEntries {
             String groupName,
             long epoch,
             long dueIndex,
+            boolean failed,
             String text,
             SortedMap<String, String> details,
             long timestampMillis)
@@ -289,7 +300,7 @@ public final class FleetEntries {
             Group current = state.group(groupName);
             return current == null
                     ? state.withEvent(event)
-                    : state.with(current.withPendingHooks(current.pendingHooks().withHookFinished(dueIndex)), event);
+                    : state.with(current.withPendingHooks(current.pendingHooks().withHookFinished(dueIndex, failed ? text : "")), event);
         }
     }
 

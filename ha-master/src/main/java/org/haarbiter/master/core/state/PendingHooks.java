@@ -19,7 +19,7 @@ public record PendingHooks(List<Switch> switches) {
 
     /**
      * The maximum number of switches kept; the oldest are dropped. More accumulate only if a hook was removed from the
-     * settings.
+     * settings, or keeps failing after aborted switchovers.
      */
     private static final int MAX_SWITCHES = 20;
 
@@ -75,9 +75,19 @@ public record PendingHooks(List<Switch> switches) {
             return end == null && !(switchover && started);
         }
 
-        /** True if the post-switch hook is due or running. */
+        /** True if the post-switch hook has yet to succeed. */
         public boolean isHookAfterDue() {
             return end != null && hookAfter;
+        }
+
+        /** See {@link End#hookFailure}. */
+        public String hookFailure() {
+            return end == null ? "" : end.hookFailure();
+        }
+
+        /** True if no later switch has begun in a group that is at this epoch. */
+        public boolean isCurrent(long groupEpoch) {
+            return epoch >= groupEpoch;
         }
     }
 
@@ -88,12 +98,14 @@ public record PendingHooks(List<Switch> switches) {
      * @param completed true if the new primary is writable; false if the switch was aborted
      * @param reason the message of the last step
      * @param proof the proof of the new primary's selection; null if the switch was aborted
+     * @param hookFailure the result of the post-switch hook's first run, if that has failed; otherwise empty
      */
     public record End(
             long index,
             boolean completed,
             String reason,
-            @Nullable Proof proof) {}
+            @Nullable Proof proof,
+            String hookFailure) {}
 
     public PendingHooks {
         switches = List.copyOf(switches);
@@ -139,16 +151,42 @@ public record PendingHooks(List<Switch> switches) {
         return new PendingHooks(retained);
     }
 
+    /** The latest switch whose post-switch hook has failed; null if there is none. */
+    public @Nullable Switch lastFailed() {
+        return switches.stream()
+                .filter(item -> !item.hookFailure().isEmpty())
+                .reduce((earlier, later) -> later)
+                .orElse(null);
+    }
+
     /**
-     * Records that a hook has finished.
+     * Records that a hook has finished. A switch whose post-switch hook has failed is kept, until that hook succeeds or
+     * the one of a later completed switch has run.
      *
      * @param index the index of the log entry that triggered the hook
+     * @param failure the hook's result if it has failed; otherwise empty
      */
-    PendingHooks withHookFinished(long index) {
-        List<Switch> remaining = new ArrayList<>(switches);
-        remaining.removeIf(item -> item.end() != null && item.end().index() == index);
-        return new PendingHooks(remaining)
-                .map(item -> item.index() == index && !item.started() ? item.withHookAfter() : item);
+    PendingHooks withHookFinished(long index, String failure) {
+        List<Switch> remaining = new ArrayList<>();
+        for (Switch item : switches) {
+            End end = item.end();
+            if (end == null || end.index() != index) {
+                remaining.add(item.index() == index && !item.started() ? item.withHookAfter() : item);
+                continue;
+            }
+            remaining.removeIf(
+                    earlier -> end.completed() && !earlier.hookFailure().isEmpty());
+            if (!failure.isEmpty()) {
+                remaining.add(item.withEnd(new End(index, end.completed(), end.reason(), end.proof(), failure)));
+            }
+        }
+        return new PendingHooks(remaining);
+    }
+
+    /** Gives up the post-switch hooks that have failed. */
+    PendingHooks withoutFailed() {
+        return new PendingHooks(
+                switches.stream().filter(item -> item.hookFailure().isEmpty()).toList());
     }
 
     private PendingHooks map(UnaryOperator<Switch> change) {

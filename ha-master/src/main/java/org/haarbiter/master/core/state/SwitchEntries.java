@@ -508,7 +508,7 @@ public final class SwitchEntries {
             Group next = current.withPhase(new Phase.Steady())
                     .withActiveWriter(current.primary(), timestampMillis)
                     .withPendingHooks(
-                            current.pendingHooks().withEnded(new PendingHooks.End(index, true, message, proof)))
+                            current.pendingHooks().withEnded(new PendingHooks.End(index, true, message, proof, "")))
                     .withUnfinishedSwitch(null);
             if (!current.waitingPosition().isEmpty()) {
                 next = next.withMinPositionCovering(current.waitingPosition());
@@ -538,7 +538,7 @@ public final class SwitchEntries {
 
     private static GroupChange abort(Group current, Phase phase, String cause, long index) {
         String message = "aborted, " + current.primary() + " stays primary: " + cause;
-        PendingHooks hooks = current.pendingHooks().withEnded(new PendingHooks.End(index, false, message, null));
+        PendingHooks hooks = current.pendingHooks().withEnded(new PendingHooks.End(index, false, message, null, ""));
         return GroupChange.of(current.withPhase(phase).withPendingHooks(hooks), message);
     }
 
