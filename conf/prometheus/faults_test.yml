@@ -90,10 +90,24 @@ tests:
       - {series: 'ha_server_serves_writes{group="shop", member="a", instance="shop-a"}', values: '1x24'}
       - {series: 'ha_server_state{group="shop", member="a", instance="shop-a", state="running"}', values: '1x24'}
       - {series: 'ha_group_writable{group="shop", instance="m1"}', values: '1x4 0x19'}
+      - {series: 'ha_group_primary{group="shop", member="a", instance="m1"}', values: '1x24'}
     promql_expr_test:
       - expr: count by (alertname) (last_over_time(ALERTS{severity="critical", alertstate="firing"}[5m]))
         eval_time: 110s
         exp_samples: []
+  - name: a replica that claims to serve writes does not silence the page
+    interval: 5s
+    input_series:
+      - {series: 'up{job="ha-master", instance="m1"}', values: '1x24'}
+      - {series: 'ha_master_leader{job="ha-master", instance="m1"}', values: '1x24'}
+      - {series: 'ha_server_serves_writes{group="shop", member="b", instance="shop-b"}', values: '1x24'}
+      - {series: 'ha_group_writable{group="shop", instance="m1"}', values: '1x4 0x19'}
+      - {series: 'ha_group_primary{group="shop", member="a", instance="m1"}', values: '1x24'}
+    promql_expr_test:
+      - expr: count by (alertname) (last_over_time(ALERTS{severity="critical", alertstate="firing"}[5m]))
+        eval_time: 40s
+        exp_samples:
+          - {labels: '{alertname="ArbiterGroupWithoutPrimary"}', value: 1}
   - name: a primary that is not replaced pages, in time for group_wait
     interval: 5s
     input_series:
@@ -199,6 +213,7 @@ tests:
       - {series: 'ha_master_leader{job="ha-master", instance="m1"}', values: '1x24'}
       - {series: 'ha_group_writable{group="shop", instance="m1"}', values: '1x4 0x19'}
       - {series: 'ha_server_serves_writes{group="shop", member="a", instance="shop-a"}', values: '1x24'}
+      - {series: 'ha_group_primary{group="shop", member="a", instance="m1"}', values: '1x24'}
       - {series: 'ha_problems{group="shop", code="SPLIT_BRAIN", severity="critical"}', values: '_x5 1x19'}
       - {series: 'ha_problems{group="shop", code="LOG_BEHIND_AGENTS", severity="critical"}', values: '_x5 1x19'}
     promql_expr_test:

@@ -155,7 +155,7 @@ groups:
           runbook_url: '{{ range query "arbiter:problem_codes:info" }}{{ .Labels.url }}{{ end }}#{{ $labels.code | toLower }}'
       # With these problems, clients lose data or service now. This alert and the next yield to the exact condition of ArbiterGroupWithoutPrimary.
       - alert: ArbiterCriticalProblem
-        expr: max by (group, code) (ha_problems{severity="critical", code=~"SPLIT_BRAIN|PRIMARY_ROLLED_BACK|MEMBER_ADDRESS_CHANGED|HOOK_FAILED|ENDPOINT_NO_LEADER"}) > 0 unless on (group) max by (group) (ha_group_writable or ha_server_serves_writes) == 0
+        expr: max by (group, code) (ha_problems{severity="critical", code=~"SPLIT_BRAIN|PRIMARY_ROLLED_BACK|MEMBER_ADDRESS_CHANGED|HOOK_FAILED|ENDPOINT_NO_LEADER"}) > 0 unless on (group) (max by (group) (ha_group_writable or (ha_server_serves_writes and on (group, member) ha_group_primary)) or max by (group) (ha_server_serves_writes)) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -164,7 +164,7 @@ groups:
           runbook_url: '{{ range query "arbiter:problem_codes:info" }}{{ .Labels.url }}{{ end }}#{{ $labels.code | toLower }}'
       # The other critical problems of hactl status. FAILOVER_PAUSED is deliberate, and the other excluded codes have their own alerts.
       - alert: ArbiterAtRisk
-        expr: max by (group, code) (ha_problems{severity="critical", code!~"SPLIT_BRAIN|PRIMARY_ROLLED_BACK|MEMBER_ADDRESS_CHANGED|HOOK_FAILED|ENDPOINT_NO_LEADER|FAILOVER_PAUSED|GROUP_NOT_ADOPTED|MASS_FAILURE_SUSPECTED|NO_LEADER|TOO_FEW_REPLICAS|NO_ELIGIBLE_CANDIDATE|SEMI_SYNC_NOT_ACTIVE"}) > 0 unless on (group) max by (group) (ha_group_writable or ha_server_serves_writes) == 0
+        expr: max by (group, code) (ha_problems{severity="critical", code!~"SPLIT_BRAIN|PRIMARY_ROLLED_BACK|MEMBER_ADDRESS_CHANGED|HOOK_FAILED|ENDPOINT_NO_LEADER|FAILOVER_PAUSED|GROUP_NOT_ADOPTED|MASS_FAILURE_SUSPECTED|NO_LEADER|TOO_FEW_REPLICAS|NO_ELIGIBLE_CANDIDATE|SEMI_SYNC_NOT_ACTIVE"}) > 0 unless on (group) (max by (group) (ha_group_writable or (ha_server_serves_writes and on (group, member) ha_group_primary)) or max by (group) (ha_server_serves_writes)) == 0
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -332,8 +332,9 @@ groups:
           description: "Without a leader there is no failover or switchover. Primaries stay writable while their replicas' agents renew their leases. Run 'hactl status'."
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#no-master-is-reachable'
       # The agents' view covers the time without a leader, and the leader's covers agents that Prometheus cannot reach.
+      # While there is a leader, only the primary's agent counts, so that a compromised replica cannot silence this alert.
       - alert: ArbiterGroupWithoutPrimary
-        expr: max by (group) (ha_group_writable or ha_server_serves_writes) == 0
+        expr: (max by (group) (ha_group_writable or (ha_server_serves_writes and on (group, member) ha_group_primary)) or max by (group) (ha_server_serves_writes)) == 0
         for: 12s
         labels: {severity: critical}
         annotations:

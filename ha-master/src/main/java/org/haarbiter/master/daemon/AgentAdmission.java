@@ -140,7 +140,7 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
         // Dropping a heartbeat is safe: the next one supersedes it.
         if (from.tryAddPending()) {
             loop.submitHeartbeat(
-                    heartbeat,
+                    withVerifiedMetricsAddress(from, heartbeat),
                     arrivedNanos,
                     new AgentReplyPath(from, heartbeat.report().group(), routes));
         }
@@ -193,6 +193,19 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
                             + report.address() + (recorded == null ? "" : " instead of " + recorded.address())
                             + " (must be a host in its agent's certificate)");
         }
+    }
+
+    /** Drops a metrics address that the agent's certificate does not name, because Prometheus connects to it. */
+    private static Heartbeat withVerifiedMetricsAddress(AgentConnection from, Heartbeat heartbeat) {
+        MemberReport report = heartbeat.report();
+        HostPort metrics = report.agentStatus().metrics();
+        return metrics == null || metrics.host().equals(report.address().host()) || from.matchesHost(metrics.host())
+                ? heartbeat
+                : new Heartbeat(
+                        heartbeat.session(),
+                        heartbeat.sequence(),
+                        heartbeat.probedAfterSequence(),
+                        report.withAgentStatus(report.agentStatus().withoutMetrics()));
     }
 
     /**

@@ -56,6 +56,7 @@ final class MasterMetrics {
     private final Counter logBytes;
     private final Gauge memberDowntime;
     private final Gauge writable;
+    private final Gauge primaryMember;
     private final Gauge candidates;
     private final Gauge failoverEstimate;
     private final Gauge auditFailing;
@@ -75,6 +76,9 @@ final class MasterMetrics {
     private long lastCountNanos = Long.MIN_VALUE / 2;
     private long lastUpdateNanos = Long.MIN_VALUE;
     private final Map<String, Long> readinessNanos = new HashMap<>();
+
+    /** The member label of each group's series of {@link #primaryMember}. */
+    private final Map<String, String> exportedPrimaries = new HashMap<>();
 
     /** The site label of each series of {@link #memberUp}, by group and member. */
     private final Map<String, Map<String, String>> memberSites = new HashMap<>();
@@ -106,6 +110,9 @@ final class MasterMetrics {
                         "ha_group_writable",
                         "1 if the group's primary is reported as writable and nothing blocks its writes, such as missing acks, otherwise 0; leader only")
                 .labelNames("group")
+                .register(registry);
+        primaryMember = Gauge.build("ha_group_primary", "1 for the member that is the group's primary; leader only")
+                .labelNames("group", "member")
                 .register(registry);
         candidates = Gauge.build(
                         "ha_group_candidates", "replicas currently eligible for automatic failover; leader only")
@@ -224,6 +231,8 @@ final class MasterMetrics {
             memberSites.clear();
             memberDowntime.clear();
             writable.clear();
+            primaryMember.clear();
+            exportedPrimaries.clear();
             candidates.clear();
             failoverEstimate.clear();
             dnsPending.clear();
@@ -265,6 +274,7 @@ final class MasterMetrics {
                     .filter(name -> after.group(name) == null)
                     .forEach(name -> {
                         writable.remove(name);
+                        removePrimary(name, exportedPrimaries.remove(name));
                         candidates.remove(name);
                         failoverEstimate.remove(name);
                         readinessNanos.remove(name);
@@ -416,6 +426,17 @@ final class MasterMetrics {
                     && primary.report().writableEpoch() == group.epoch()
                     && primary.report().servesWrites();
             writable.labels(group.name()).set(serving ? 1 : 0);
+            String exported = exportedPrimaries.put(group.name(), group.primary());
+            if (!group.primary().equals(exported)) {
+                primaryMember.labels(group.name(), group.primary()).set(1);
+                removePrimary(group.name(), exported);
+            }
+        }
+    }
+
+    private void removePrimary(String group, @Nullable String member) {
+        if (member != null) {
+            primaryMember.remove(group, member);
         }
     }
 

@@ -21,6 +21,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -39,6 +40,7 @@ import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.master.core.state.ConfigEntries;
 import org.haarbiter.master.core.state.Configuration;
+import org.haarbiter.testkit.Polling;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
@@ -265,6 +267,30 @@ class AdminApiTest {
         assertThat(sendTo("https://" + follower(), "GET", "/v1/targets", VIEWER, "")
                         .json())
                 .isEqualTo(targets);
+    }
+
+    @Test
+    void scrapeTargetsOmitAHostThatTheAgentsCertificateDoesNotName() {
+        arbiter.announceMetrics("orders-b", "127.0.0.1");
+        awaitScrapedMembers("orders-a", "orders-c");
+        arbiter.announceMetrics("orders-b", MemoryArbiter.host(2));
+        awaitScrapedMembers("orders-a", "orders-b", "orders-c");
+    }
+
+    private void awaitScrapedMembers(String... members) {
+        for (String master : List.of("m1", "m2", "m3")) {
+            Polling.await("the scrape targets of " + master, Duration.ofSeconds(30))
+                    .untilAsserted(() -> assertThat(sendTo(
+                                            "https://"
+                                                    + arbiter.addresses(master).admin(),
+                                            "GET",
+                                            "/v1/targets",
+                                            VIEWER,
+                                            "")
+                                    .json()
+                                    .findValuesAsText("member"))
+                            .containsExactly(members));
+        }
     }
 
     @Test

@@ -213,8 +213,11 @@ final class MemoryArbiter implements AutoCloseable {
                         addresses.values().stream().map(MasterAddresses::agents).toList(),
                         tlsSettings == null ? null : TlsContext.load(tlsSettings),
                         WatchdogReporter.none()));
-        Objects.requireNonNull(agents.get(name))
-                .announceMetrics(new HostPort(server.address().host(), 9101));
+        announceMetrics(name, server.address().host());
+    }
+
+    void announceMetrics(String member, String host) {
+        Objects.requireNonNull(agents.get(member)).announceMetrics(new HostPort(host, 9101));
     }
 
     void stopAgent(String name) {

@@ -57,4 +57,19 @@ public record AgentStatus(
                 0,
                 0);
     }
+
+    /** A copy without {@link #metrics}. */
+    public AgentStatus withoutMetrics() {
+        return new AgentStatus(
+                stamp,
+                requestedLeaseMillis,
+                primaryUnreachableEpoch,
+                commandFailure,
+                acksDisabled,
+                kills,
+                switchoverRequest,
+                null,
+                writableUntilMillis,
+                restartId);
+    }
 }

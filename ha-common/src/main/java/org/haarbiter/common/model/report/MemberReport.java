@@ -273,6 +273,27 @@ public record MemberReport(
                 && Objects.equals(checks, other.checks);
     }
 
+    /** A copy with this status of the agent. */
+    public MemberReport withAgentStatus(AgentStatus status) {
+        return new MemberReport(
+                identity,
+                server,
+                replication,
+                epochs,
+                ackStatus,
+                data,
+                priority,
+                peerLeaseStatus,
+                status,
+                watchdog,
+                node,
+                usage,
+                problems,
+                checks,
+                preparation,
+                virtualIps);
+    }
+
     /**
      * A copy with these progress values; see {@link #equalsIgnoringProgress}. The times are in ms, and -1 if unknown.
      */
