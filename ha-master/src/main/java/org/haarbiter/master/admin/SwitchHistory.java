@@ -74,10 +74,14 @@ final class SwitchHistory {
                 otherEvents.add(event);
             }
         }
+        Map<Key, Long> abortIndexes = abortedPreparations(history);
         otherEvents.removeIf(event -> {
-            List<AuditEvent> switchEvents =
-                    event.kind().equals(HOOK_FINISHED) ? steps.get(new Key(event.group(), event.epoch())) : null;
-            return switchEvents != null && switchEvents.add(event);
+            Key key = new Key(event.group(), event.epoch());
+            List<AuditEvent> switchEvents = event.kind().equals(HOOK_FINISHED) ? steps.get(key) : null;
+            return switchEvents != null
+                    && Long.parseLong(event.details().getOrDefault("due_index", "0"))
+                            > abortIndexes.getOrDefault(key, -1L)
+                    && switchEvents.add(event);
         });
         steps.values().removeIf(events -> events.get(0).timestampMillis() < query.sinceMillis());
         boolean truncated = groupFilter == null
@@ -127,6 +131,20 @@ final class SwitchHistory {
                 events,
                 hasMore,
                 truncated ? history.get(0).timestampMillis() : 0);
+    }
+
+    /**
+     * The index of the last aborted preparation, by the epoch that its switch would have had. Its hooks have that epoch
+     * too, but do not belong to the later switch that gets it.
+     */
+    private static Map<Key, Long> abortedPreparations(List<AuditEvent> history) {
+        Map<Key, Long> indexes = new LinkedHashMap<>();
+        for (AuditEvent event : history) {
+            if (event.kind().equals("preparation-aborted")) {
+                indexes.put(new Key(event.group(), event.epoch() + 1), event.index());
+            }
+        }
+        return indexes;
     }
 
     /**

@@ -58,6 +58,27 @@ class SwitchHistoryTest {
                 new AdminBackend.LogQuery(null, 0, 1_000, 0, 0, Long.MAX_VALUE, null, null, null));
     }
 
+    private static AuditEvent event(long index, long epoch, String kind, long dueIndex) {
+        return new AuditEvent(
+                index, index, "orders", epoch, kind, "", "", new TreeMap<>(Map.of("due_index", "" + dueIndex)));
+    }
+
+    @Test
+    void switchOmitsTheHooksOfAnAbortedPreparation() throws AdminException {
+        List<AuditEvent> history = List.of(
+                event(2, 4, "hook-finished", 1),
+                event(3, 3, "preparation-aborted", 0),
+                event(5, 4, "hook-finished", 3),
+                event(6, 4, "hook-finished", 4),
+                event(7, 4, "switch-started", 0));
+        AuditLogView log = SwitchHistory.query(
+                history,
+                ClusterState.empty(),
+                MASTER_INFO,
+                new AdminBackend.LogQuery("orders", 4, 10, 0, 0, Long.MAX_VALUE, null, null, null));
+        assertThat(log.switches().get(0).events()).extracting(EventView::index).containsExactly(6L, 7L);
+    }
+
     @Test
     void truncatesLongTextButKeepsShortDetails() {
         AuditEvent event = event(1, "switch-started");

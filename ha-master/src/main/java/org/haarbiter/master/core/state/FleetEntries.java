@@ -9,9 +9,9 @@ import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.haarbiter.common.model.DurationFormat;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.master.core.state.audit.AuditEvent;
 import org.haarbiter.master.core.state.history.ConsecutiveFailovers;
-import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /** The log entries for pauses, downtimes, evacuations and other operator commands on a group, a site or the fleet. */
@@ -208,7 +208,8 @@ public final class FleetEntries {
                 Group current = state.group(group);
                 return current == null
                         ? state
-                        : state.with(current.withPendingHooks(current.pendingHooks().withoutFailed()), event);
+                        : state.with(
+                                current.withPendingHooks(current.pendingHooks().withoutFailed()), event);
             }
             return state.withAcknowledged(state.acknowledged()
                             .with(
@@ -295,12 +296,17 @@ public final class FleetEntries {
 
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            AuditEvent event =
-                    new AuditEvent(index, timestampMillis, groupName, epoch, "hook-finished", "arbiter", text, details);
+            TreeMap<String, String> allDetails = new TreeMap<>(details);
+            allDetails.put("due_index", Long.toString(dueIndex));
+            AuditEvent event = new AuditEvent(
+                    index, timestampMillis, groupName, epoch, "hook-finished", "arbiter", text, allDetails);
             Group current = state.group(groupName);
             return current == null
                     ? state.withEvent(event)
-                    : state.with(current.withPendingHooks(current.pendingHooks().withHookFinished(dueIndex, failed ? text : "")), event);
+                    : state.with(
+                            current.withPendingHooks(
+                                    current.pendingHooks().withHookFinished(dueIndex, failed ? text : "")),
+                            event);
         }
     }
 
