@@ -415,17 +415,23 @@ final class GroupProblemFinder {
         // A downtime is expected to reduce redundancy, and must not raise an alert.
         boolean inDowntime = adoptedGroup.maintenance().downtimes().keySet().stream()
                 .anyMatch(member -> !member.equals(replicas.get(0).name()));
-        problems.add(Remedy.run(
-                        "To continue without a replica after "
-                                + snapshot.settings().waits().syncReplicaTimeoutMillis() + " ms",
-                        "group set " + name + " --on-no-sync-replica degrade")
-                .precededBy("Add or restore a member, or accept the wait with '--on-no-sync-replica block'.")
-                .problem(
-                        ProblemCode.NO_SYNC_REPLICA_AFTER_FAILOVER,
-                        inDowntime ? Severity.INFO : Severity.WARNING,
-                        "After a failover to " + replicas.get(0).name()
-                                + ", no replica would be left to acknowledge its commits, so writes would wait until"
-                                + " another member is back."));
+        List<String> failed = adoptedGroup.members().keySet().stream()
+                .filter(member -> !observed.isInState(ServerState.RUNNING, member))
+                .toList();
+        // A member that reboots is no reason to change a policy.
+        Remedy remedy = !failed.isEmpty()
+                ? new Remedy("Restore " + String.join(" or ", failed) + ".", "")
+                : Remedy.run(
+                                "To continue without a replica after "
+                                        + snapshot.settings().waits().syncReplicaTimeoutMillis() + " ms",
+                                "group set " + name + " --on-no-sync-replica degrade")
+                        .precededBy("Add or restore a member, or accept the wait with '--on-no-sync-replica block'.");
+        problems.add(remedy.problem(
+                ProblemCode.NO_SYNC_REPLICA_AFTER_FAILOVER,
+                inDowntime ? Severity.INFO : Severity.WARNING,
+                "After a failover to " + replicas.get(0).name()
+                        + ", no replica would be left to acknowledge its commits, so writes would wait until"
+                        + " another member is back."));
     }
 
     /** Reports the replicas of a Redis primary that have had no agent for a while. */

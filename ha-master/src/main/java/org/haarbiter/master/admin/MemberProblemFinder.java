@@ -241,7 +241,7 @@ final class MemberProblemFinder {
         return Problem.warning(
                 ProblemCode.AGENT_UNREACHABLE,
                 "No heartbeat has arrived from the agent " + since + ".",
-                "Check that ha-agent is running, and that its log shows no errors connecting to the masters.");
+                "Check that its host is up, that ha-agent runs there, and that its log shows no errors connecting to the masters.");
     }
 
     /**
