@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  * @param message the response that the operator would get
  * @param candidates all other members, best first
  * @param warnings the primary's problems that take effect with a switch
- * @param groupAfter the group after the switch, with the old primary as a replica if it is healthy; null if the switch
+ * @param groupAfter the group after the switch, with the old primary as a replica after a switchover; null if the switch
  *     would not start
  */
 public record SwitchPlan(
@@ -196,7 +196,7 @@ public record SwitchPlan(
                         noDetails,
                         snapshot.timestampMillis()),
                 new SwitchEntries.SwitchCompleted(group.name(), epoch, new TreeMap<>(), snapshot.timestampMillis())));
-        if (snapshot.isPrimaryHealthy()) {
+        if (switchover) {
             entries.add(MemberEntries.MemberJoined.of(
                     group.name(), epoch, group.primaryMember(), ACTOR, snapshot.timestampMillis()));
         }
