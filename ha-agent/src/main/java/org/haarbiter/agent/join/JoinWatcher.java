@@ -23,6 +23,9 @@ final class JoinWatcher {
     private static final Duration BLOCKED_LIMIT = Duration.ofSeconds(30);
     private static final Duration UNCHANGED_LIMIT = Duration.ofMinutes(10);
 
+    /** Most obstacles end without an operator, such as the wait for a certificate, so their advice is held back. */
+    private static final Duration BLOCKED_GRACE = Duration.ofSeconds(15);
+
     /** A copy reports twice a second, and may take hours. */
     private static final Duration COUNTER_INTERVAL = Duration.ofSeconds(5);
 
@@ -58,7 +61,9 @@ final class JoinWatcher {
             last = progress;
             boolean sameStep =
                     message.replaceAll("\\d+( of \\d+)? MB", "").equals(printed.replaceAll("\\d+( of \\d+)? MB", ""));
-            if (!sameStep || (!message.equals(printed) && sincePrinted.compareTo(COUNTER_INTERVAL) >= 0)) {
+            boolean passing = progress.state() == State.BLOCKED && unchanged.compareTo(BLOCKED_GRACE) < 0;
+            if (!passing
+                    && (!sameStep || (!message.equals(printed) && sincePrinted.compareTo(COUNTER_INTERVAL) >= 0))) {
                 out.accept("  " + message);
                 printed = message;
                 sincePrinted = Duration.ZERO;

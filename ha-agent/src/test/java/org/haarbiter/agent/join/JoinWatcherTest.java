@@ -26,6 +26,17 @@ class JoinWatcherTest {
     }
 
     @Test
+    void passingObstacleIsNotPrinted() throws JoinException {
+        Iterator<String> responses = Stream.concat(
+                        Stream.generate(() -> "blocked No certificate. Fix the cause.")
+                                .limit(20),
+                        Stream.of("done Done."))
+                .iterator();
+        JoinWatcher.watch("orders", () -> JoinProgress.parse(responses.next()), () -> {}, lines::add);
+        assertThat(lines).containsExactly("Joined the group orders. Done.");
+    }
+
+    @Test
     void lastingObstacleEndsTheWait() {
         assertThatThrownBy(() -> JoinWatcher.watch(
                         "orders", () -> JoinProgress.parse("blocked server_id is 1."), () -> {}, lines::add))
