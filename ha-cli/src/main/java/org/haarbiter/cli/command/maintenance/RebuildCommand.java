@@ -1,5 +1,7 @@
 package org.haarbiter.cli.command.maintenance;
 
+import java.util.List;
+import java.util.Set;
 import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
 import org.haarbiter.cli.client.AdminClient;
@@ -9,6 +11,8 @@ import org.haarbiter.cli.output.ProblemPrinter;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -21,6 +25,12 @@ import picocli.CommandLine.Parameters;
                 + " replication is restarted afterwards. Prompts for confirmation.")
 public final class RebuildCommand extends MutatingCommand {
     private static final long POLL_MILLIS = 500;
+
+    private static final Set<ProblemCode> OBSTACLES = Set.of(
+            ProblemCode.AGENT_COMMAND_FAILED,
+            ProblemCode.AGENT_UNREACHABLE,
+            ProblemCode.DISK_FULL,
+            ProblemCode.REBUILD_TOOL_MISSING);
 
     @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
     private String group = "";
@@ -61,6 +71,24 @@ public final class RebuildCommand extends MutatingCommand {
         return wait ? awaitCompletion(client) : ExitCode.OK;
     }
 
+    /**
+     * The stage of the copy, and what has failed. The other problems are the reason for the rebuild or part of it, such
+     * as a stopped server, so their remedies would mislead.
+     */
+    private static String describeProgress(List<Problem> problems) {
+        List<Problem> failures = problems.stream()
+                .filter(problem -> OBSTACLES.contains(problem.code()))
+                .toList();
+        return !failures.isEmpty()
+                ? ProblemPrinter.inline(failures)
+                : problems.stream()
+                        .filter(problem -> problem.code() == ProblemCode.REBUILD_IN_PROGRESS)
+                        .findFirst()
+                        .or(() -> problems.stream().min(Problem.WORST_FIRST))
+                        .map(Problem::message)
+                        .orElse("Waiting for the member's agent.");
+    }
+
     private int awaitCompletion(AdminClient client) throws CliException {
         long deadline = System.nanoTime() + waitTimeoutSeconds * 1_000_000_000L;
         String lastProgress = "";
@@ -77,7 +105,7 @@ public final class RebuildCommand extends MutatingCommand {
                 }
                 return ExitCode.OK;
             }
-            String progress = ProblemPrinter.inline(memberView.problems());
+            String progress = describeProgress(memberView.problems());
             if (!hactl().isMachineOutput() && !progress.equals(lastProgress)) {
                 out().println("  " + progress);
                 lastProgress = progress;
@@ -85,8 +113,8 @@ public final class RebuildCommand extends MutatingCommand {
             if (System.nanoTime() - deadline >= 0) {
                 throw new CliException(
                         ExitCode.INCOMPLETE,
-                        member + " is still not replicating after " + waitTimeoutSeconds + " s: " + progress
-                                + " (hactl why " + group + ")");
+                        member + " is still not replicating after " + waitTimeoutSeconds + " s: "
+                                + ProblemPrinter.inline(memberView.problems()) + " (hactl why " + group + ")");
             }
             sleep(POLL_MILLIS, "the rebuild continues (hactl group show " + group + ")");
         }
