@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.Problem;
@@ -52,7 +53,7 @@ public final class ProblemPrinter {
 
     /**
      * Like {@link #print}, but a repeated problem takes one entry, and acknowledged warnings are only counted. So are
-     * the entries beyond the limit, unless they are critical or failures.
+     * the entries beyond the limit, unless they are critical or failures, and information that shares one remedy.
      */
     public void printSummary(List<Problem> problems, int limit) {
         if (problems.isEmpty()) {
@@ -61,8 +62,10 @@ public final class ProblemPrinter {
         out.println(printer.bold("PROBLEMS"));
         List<Problem> omitted = new ArrayList<>();
         List<Problem> acknowledged = new ArrayList<>();
+        List<List<Problem>> entries = fold(problems);
+        List<List<Problem>> sharingRemedy = removeInfoSharingRemedy(entries);
         int printed = 0;
-        for (List<Problem> entry : fold(problems)) {
+        for (List<Problem> entry : entries) {
             Problem first = entry.get(0);
             boolean urgent = first.severity() == Severity.CRITICAL
                     || (first.severity() == Severity.WARNING && first.code().isFailure());
@@ -74,6 +77,10 @@ public final class ProblemPrinter {
             } else {
                 omitted.addAll(entry);
             }
+        }
+        for (List<Problem> same : sharingRemedy) {
+            out.println("  " + printer.state(Severity.INFO.label()) + " " + countByCode(same) + ": "
+                    + oneLine(same.get(0).remedy()));
         }
         printCounts("... and " + omitted.size() + " more", omitted);
         printCounts(acknowledged.size() + " acknowledged", acknowledged);
@@ -91,6 +98,29 @@ public final class ProblemPrinter {
         return entries;
     }
 
+    /** Takes out the entries for information that have the same remedy as another. Returns them by remedy. */
+    private static List<List<Problem>> removeInfoSharingRemedy(List<List<Problem>> entries) {
+        List<List<Problem>> removed = new ArrayList<>();
+        Map<String, List<List<Problem>>> byRemedy = entries.stream()
+                .filter(entry -> entry.get(0).severity() == Severity.INFO
+                        && !entry.get(0).remedy().isEmpty())
+                .collect(
+                        Collectors.groupingBy(entry -> entry.get(0).remedy(), LinkedHashMap::new, Collectors.toList()));
+        for (List<List<Problem>> same : byRemedy.values()) {
+            if (same.size() > 1) {
+                entries.removeAll(same);
+                removed.add(same.stream().flatMap(List::stream).toList());
+            }
+        }
+        return removed;
+    }
+
+    private static String countByCode(List<Problem> problems) {
+        return groupBy(problems, problem -> problem.code().name()).stream()
+                .map(same -> same.size() + " " + same.get(0).code())
+                .collect(Collectors.joining(", "));
+    }
+
     private static Collection<List<Problem>> groupBy(List<Problem> problems, Function<Problem, String> key) {
         return problems.stream()
                 .collect(Collectors.groupingBy(key, LinkedHashMap::new, Collectors.toList()))
@@ -99,11 +129,7 @@ public final class ProblemPrinter {
 
     private void printCounts(String heading, List<Problem> problems) {
         if (!problems.isEmpty()) {
-            out.println("  " + heading + ": "
-                    + groupBy(problems, problem -> problem.code().name()).stream()
-                            .map(same -> same.size() + " " + same.get(0).code())
-                            .collect(Collectors.joining(", "))
-                    + ". Run 'hactl check' to list all.");
+            out.println("  " + heading + ": " + countByCode(problems) + ". Run 'hactl check' to list all.");
         }
     }
 
