@@ -431,7 +431,8 @@ class HactlTest {
         assertThat(status.out())
                 .containsPattern("DNS_PENDING orders: .*epoch 2.*127.0.0.53:53: no answer")
                 .containsPattern("SERVER_DOWN orders/db-1: .*exited on signal 9")
-                .containsPattern("orders +mysql +degraded +db-2 +127.0.1.2:3306 +2 +2/3 +0 ms +250 ms +pending");
+                .containsPattern("orders +mysql +degraded +db-2 +127.0.1.2:3306 +2 +2/3 +0 ms +250 ms +pending")
+                .containsPattern("Failover of orders .* ago: db-2 took over from db-1 after .* without writes");
         HactlResult log = hactl("log", "orders", "--limit", "1");
         assertThat(log.out())
                 .contains("Group orders, epoch 2: failover from db-1 to db-2: completed")
@@ -514,7 +515,8 @@ class HactlTest {
         Files.writeString(
                 saved, hactl("plan", "orders", "--failover", "-o", "json").out());
         assertThat(hactl("plan", "orders", "--failover").out())
-                .contains("failover from db-1 to db-2", "nothing that was acknowledged");
+                .contains("failover from db-1 to db-2", "nothing that was acknowledged")
+                .containsPattern("orders-ro.* -> 127.0.1.3\\R");
         assertThat(hactl("switchover", "--plan", saved.toString(), REASON).err())
                 .contains("the plan is for a failover (must be for a switchover");
         assertThat(hactl("failover", "--plan", saved.toString(), REASON).err())
@@ -604,9 +606,10 @@ class HactlTest {
 
     @Test
     void switchoverReportsWritePause() {
-        HactlResult result = hactl("switchover", "orders", "--to", "db-3", REASON);
+        HactlResult result = hactl("switchover", "orders", "--to", "db-3", "--yes", REASON);
 
         assertThat(result.code()).as(result.err()).isZero();
+        assertThat(hactl("status").out()).doesNotContain("Failover of");
         assertThat(result.out())
                 .contains("switchover of group 'orders' from db-1 to db-3 started")
                 .contains("db-3 is writable at epoch 2")

@@ -409,7 +409,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                 new MastersView.Timestamps(0, 0),
                 new MasterInfo.Zone(
                         "db.test", "a test", DnsView.Provider.NONE, List.of(), new TreeMap<>(), dnsViews::get),
-                group -> null,
+                group -> Views.lastSuccessfulSwitch(state.recentEvents(), state, masterInfo(), group),
                 group -> problems.getOrDefault(group, List.of()),
                 List.of());
     }

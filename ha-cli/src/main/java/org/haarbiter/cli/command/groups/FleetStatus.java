@@ -112,6 +112,7 @@ final class FleetStatus {
                         .mapToInt(status -> status.groups().size())
                         .sum()
                 <= StatusCommand.MAX_LISTED_GROUPS);
+        statuses.forEach((name, status) -> StatusCommand.printRecentFailovers(out, status.groups(), name + "/"));
         statuses.values()
                 .forEach(status -> status.groups()
                         .forEach(group -> StatusCommand.printScheduled(out, group.name(), group.scheduled())));

@@ -2,6 +2,7 @@ package org.haarbiter.cli.command.groups;
 
 import java.io.PrintWriter;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.client.AdminClient;
@@ -15,15 +16,20 @@ import org.haarbiter.common.api.GroupSummary;
 import org.haarbiter.common.api.MasterView;
 import org.haarbiter.common.api.ScheduledView;
 import org.haarbiter.common.api.StatusView;
+import org.haarbiter.common.api.WhyView.CompletedSwitch;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.report.OutageFormat;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 
 @Command(
         name = "status",
-        description = "Shows the problems, the masters and the groups. Lists the worst problems first, and a"
-                + " repeated one only once; hactl check lists all. With more than " + StatusCommand.MAX_LISTED_GROUPS
-                + " groups, healthy ones are only counted; hactl group list shows all.")
+        description =
+                "Shows the problems, the masters, the groups and the last day's failovers. Lists the worst problems first, and a"
+                        + " repeated one only once; hactl check lists all. With more than "
+                        + StatusCommand.MAX_LISTED_GROUPS
+                        + " groups, healthy ones are only counted; hactl group list shows all.")
 public final class StatusCommand extends ArbiterCommand {
     /**
      * The maximum number of groups that are all listed. This many lines fit on a large terminal without the problems
@@ -33,6 +39,11 @@ public final class StatusCommand extends ArbiterCommand {
 
     /** The number of problems that are printed in full, unless more are urgent. The others are counted by code. */
     public static final int MAX_PROBLEMS = 10;
+
+    /** Long enough for a failover at night to be seen on the next day. */
+    private static final long RECENT_MILLIS = 24 * 3_600_000L;
+
+    private static final int MAX_RECENT_FAILOVERS = 5;
 
     @Override
     protected int run(AdminClient client) throws CliException {
@@ -95,7 +106,39 @@ public final class StatusCommand extends ArbiterCommand {
             out.print(GroupCommand.table(printer, listed));
         }
         printHealthyCount(out, healthyCount, listed.isEmpty());
+        printRecentFailovers(out, status.groups(), "");
         status.groups().forEach(group -> printScheduled(out, group.name(), group.scheduled()));
+    }
+
+    /**
+     * Prints a line for each group whose last switch was a recent failover, newest first. The group itself may be ok
+     * again.
+     *
+     * @param prefix precedes each group's name
+     */
+    static void printRecentFailovers(PrintWriter out, List<GroupSummary> groups, String prefix) {
+        record Failover(String group, CompletedSwitch last) {}
+        long nowMillis = System.currentTimeMillis();
+        List<Failover> recent = new ArrayList<>();
+        for (GroupSummary group : groups) {
+            CompletedSwitch last = group.lastSuccessfulSwitch();
+            if (last != null
+                    && !last.kind().equals("switchover")
+                    && nowMillis - last.timestampMillis() < RECENT_MILLIS) {
+                recent.add(new Failover(prefix + group.name(), last));
+            }
+        }
+        recent.sort(Comparator.comparingLong(failover -> -failover.last().timestampMillis()));
+        for (Failover failover : recent.subList(0, Math.min(recent.size(), MAX_RECENT_FAILOVERS))) {
+            CompletedSwitch last = failover.last();
+            out.println("Failover of " + failover.group() + " "
+                    + DurationFormat.format(Math.max(0, nowMillis - last.timestampMillis())) + " ago"
+                    + (last.drill() ? " (drill)" : "") + ": " + last.to() + " took over from " + last.from() + " after "
+                    + OutageFormat.summary(last.outage()));
+        }
+        if (recent.size() > MAX_RECENT_FAILOVERS) {
+            out.println("... and " + (recent.size() - MAX_RECENT_FAILOVERS) + " more (hactl log shows them)");
+        }
     }
 
     /** Prints one line on the scheduled switch; nothing if there is none. */

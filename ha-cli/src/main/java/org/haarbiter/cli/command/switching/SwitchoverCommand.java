@@ -22,6 +22,12 @@ public final class SwitchoverCommand extends SwitchToCommand {
     @ArgGroup
     private @Nullable ScheduleOptions schedule;
 
+    @Option(
+            names = {"-y", "--yes"},
+            description = "Has no effect: a switchover does not prompt.")
+    @SuppressWarnings("UnusedVariable")
+    private boolean yes;
+
     private static final class ScheduleOptions {
         @Option(
                 names = "--at",
