@@ -37,8 +37,8 @@ import org.jspecify.annotations.Nullable;
  * @param message the response that the operator would get
  * @param candidates all other members, best first
  * @param warnings the primary's problems that take effect with a switch
- * @param groupAfter the group after the switch, with the old primary as a replica after a switchover; null if the switch
- *     would not start
+ * @param groupAfter the group after the switch, with the old primary as a replica after a switchover; null if the
+ *     switch would not start
  */
 public record SwitchPlan(
         boolean switchover,
