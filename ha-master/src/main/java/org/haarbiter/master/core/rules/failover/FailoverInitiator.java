@@ -82,10 +82,21 @@ public final class FailoverInitiator {
                     readiness.remedy());
         }
         Problem cooldown = Readiness.cooldown(snapshot, trigger);
-        if (cooldown != null && !isPlannedStop(snapshot)) {
+        if (cooldown != null && !isPlannedStop(snapshot) && !isLastChance(snapshot, trigger)) {
             return new Block(Problem.withPeriod(cause) + " " + cooldown.message(), Remedy.of(cooldown));
         }
         return startOrQueue(snapshot, trigger, cause);
+    }
+
+    /**
+     * True if further waiting would put every replica beyond the lag limit for good. A silent primary may be writing on
+     * a peer lease until a failover ends that lease, so the time for which the failover is held back counts as lag.
+     * The margin of a lease allows for a slow commit or seal.
+     */
+    private static boolean isLastChance(GroupSnapshot snapshot, Trigger trigger) {
+        return trigger == Trigger.PRIMARY_UNREACHABLE
+                && snapshot.adopted().durability() == Durability.BOUNDED
+                && !gainsByWaiting(snapshot, Nanos.ofMillis(snapshot.settings().leaseMillis()));
     }
 
     /**
