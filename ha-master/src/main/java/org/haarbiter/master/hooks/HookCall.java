@@ -41,6 +41,11 @@ record HookCall(Group group, Switch switchInfo) {
         return switchInfo.end() == null;
     }
 
+    /** True if the log has a failed run of this call. */
+    boolean hasFailed() {
+        return !switchInfo.hookFailure().isEmpty();
+    }
+
     String hookName() {
         return isBefore() ? "before" : "after";
     }

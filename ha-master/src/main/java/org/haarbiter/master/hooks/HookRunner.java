@@ -112,11 +112,12 @@ public final class HookRunner implements AutoCloseable {
         for (HookCall call : due) {
             Path program = call.isBefore() ? current.before() : current.after();
             Attempt last = attempts.get(call.index());
+            boolean retry = last != null || call.hasFailed();
             if (nowNanos < dueNanos(call)) {
                 nextRetryNanos = Math.min(nextRetryNanos, dueNanos(call));
             } else if (program != null
-                    && (last == null || call.switchInfo().isCurrent(call.group().epoch()))
-                    && busyGroups.size() < (last == null ? MAX_CONCURRENT : MAX_CONCURRENT_WITH_RETRY)
+                    && (!retry || call.switchInfo().isCurrent(call.group().epoch()))
+                    && busyGroups.size() < (retry ? MAX_CONCURRENT_WITH_RETRY : MAX_CONCURRENT)
                     && busyGroups.add(call.group().name())) {
                 attempts.put(call.index(), new Attempt(last == null ? 0 : last.backoffNanos(), NEVER));
                 executor.execute(() -> run(call, program, current));
@@ -126,7 +127,7 @@ public final class HookRunner implements AutoCloseable {
 
     private long dueNanos(HookCall call) {
         Attempt last = attempts.get(call.index());
-        return last == null ? Long.MIN_VALUE : last.retryNanos();
+        return last != null ? last.retryNanos() : Long.MIN_VALUE + (call.hasFailed() ? 1 : 0);
     }
 
     private synchronized void scheduleRetry(HookCall call) {
@@ -166,7 +167,7 @@ public final class HookRunner implements AutoCloseable {
         if (call.isBefore()) {
             listener.onBeforeHookFinished(group, call.index(), succeeded || !veto ? "" : "vetoed: " + text);
         }
-        if (!succeeded && !call.switchInfo().hookFailure().isEmpty()) {
+        if (!succeeded && call.hasFailed()) {
             // Retries would flood the audit log.
             return;
         }

@@ -244,6 +244,19 @@ class HookRunnerTest {
     }
 
     @Test
+    void failedHookOfAnAbortedPreparationIsNotRetriedOnceAFailoverHasItsEpoch() {
+        FakeLog log = new FakeLog();
+        log.adopt("g");
+        log.apply(new SwitchEntries.PreparationStarted("g", 1, "b", null, Trigger.MANUAL, "ann", "test", false, 1));
+        finishDueHook(log, false);
+        log.apply(new SwitchEntries.PreparationAborted("g", 1, "too slow", 1));
+        finishDueHook(log, true);
+        assertThat(HookCall.due(log.state().groups().values())).hasSize(1);
+        log.startSwitch("g", true);
+        assertThat(HookCall.due(log.state().groups().values())).allMatch(HookCall::isBefore);
+    }
+
+    @Test
     void acknowledgementEndsOneFailureButHidesNoLaterOne() {
         FakeLog log = new FakeLog();
         log.adopt("g");

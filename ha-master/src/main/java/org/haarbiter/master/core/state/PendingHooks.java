@@ -87,7 +87,8 @@ public record PendingHooks(List<Switch> switches) {
 
         /** True if no later switch has begun in a group that is at this epoch. */
         public boolean isCurrent(long groupEpoch) {
-            return epoch >= groupEpoch;
+            // After an aborted preparation, the next switch gets the same epoch.
+            return started ? epoch >= groupEpoch : epoch > groupEpoch;
         }
     }
 
