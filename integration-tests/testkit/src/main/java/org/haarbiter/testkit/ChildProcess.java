@@ -142,11 +142,14 @@ public final class ChildProcess implements AutoCloseable {
 
     private synchronized void supervise() {
         Process current = process;
-        if (supervision == null || current == null || current.isAlive() || closed) {
+        if (supervision == null || current == null || closed) {
             return;
         }
         try {
-            if (Files.deleteIfExists(supervision.startRequest()) || current.exitValue() == supervision.restartCode()) {
+            // As with systemctl start, a request for a running process has no effect. If it were kept, it would restart
+            // the process after a later kill, without its start hook.
+            boolean requested = Files.deleteIfExists(supervision.startRequest());
+            if (!current.isAlive() && (requested || current.exitValue() == supervision.restartCode())) {
                 start();
             }
         } catch (IOException e) {
