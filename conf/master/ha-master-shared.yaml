@@ -22,6 +22,7 @@ durability: lossless                # lossless | bounded | available; for newly 
 #   policy: manual                  # manual | automatic; for newly adopted groups. Default: automatic if the group must survive a site
 #   max-concurrent: 4               # in the whole fleet
 #   max-mib-per-second: 200         # of all of them together; 0 for no limit
+# switchover-grace-millis: 900      # how long a switchover waits for the open transactions of ha-client
 # drain-timeout-millis: 5000        # how long a switchover may block writes
 
 # reports:                          # scheduled reports (docs/how-to/reports.md)

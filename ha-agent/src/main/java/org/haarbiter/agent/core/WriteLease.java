@@ -179,7 +179,7 @@ final class WriteLease {
         long leaseNanos = AgentTimeouts.nanos(goal.leaseMillis());
         return !current.equals(Grant.NONE)
                 && current.epoch() == goal.epoch()
-                && current.endNanos() - nowNanos > leaseNanos - leaseNanos * 2 / 5;
+                && current.endNanos() - nowNanos > leaseNanos - Leases.peerRequestAge(leaseNanos);
     }
 
     /** The lease expiry; {@link Long#MIN_VALUE} if there is no lease. */

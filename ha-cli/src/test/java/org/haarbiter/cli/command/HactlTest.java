@@ -103,6 +103,17 @@ class HactlTest {
     }
 
     @Test
+    void groupShowPrintsTheJdbcUrl() throws IOException {
+        assertThat(hactl("group", "show", "orders").out()).doesNotContain("JDBC");
+
+        arbiter.clientParameters = "haMasters=m1:7601&haCluster=PIN";
+
+        assertThat(hactl("group", "show", "orders").out())
+                .containsPattern("JDBC URL: +jdbc:mysql://[\\d.]+:3306/DATABASE\\?socketFactory=")
+                .contains("=org.haarbiter.client.MysqlSocketFactory&haGroup=orders&haMasters=m1:7601&haCluster=PIN");
+    }
+
+    @Test
     void jsonOutputMatchesApiResponse() throws IOException {
         JsonNode status = hactl("status", "-o", "json").json();
 

@@ -99,6 +99,9 @@ import org.jspecify.annotations.Nullable;
  * first runs the system until it converges.
  */
 final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
+    /** The masters' part of a JDBC URL; empty for masters without a Sentinel port. */
+    volatile String clientParameters = "";
+
     private static final RuleSettings SETTINGS = new RuleSettings(
             1_500,
             3_000,
@@ -409,6 +412,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                 new MastersView.Timestamps(0, 0),
                 new MasterInfo.Zone(
                         "db.test", "a test", DnsView.Provider.NONE, List.of(), new TreeMap<>(), dnsViews::get),
+                clientParameters,
                 group -> Views.lastSuccessfulSwitch(state.recentEvents(), state, masterInfo(), group),
                 group -> problems.getOrDefault(group, List.of()),
                 List.of());

@@ -24,6 +24,8 @@ import org.jspecify.annotations.Nullable;
  * @param scheduled the scheduled switchover; null if there is none
  * @param members sorted by name
  * @param dns the group's DNS records
+ * @param jdbcUrl the URL for {@code ha-client}, with the words DATABASE and PASSWORD for the operator to replace; empty
+ *     unless the group is a SQL group with a primary, and the masters have a Sentinel port
  * @param problems the problems of the group and its members, most severe first
  * @param readiness whether the group could fail over now; null until it is adopted
  */
@@ -43,6 +45,7 @@ public record GroupView(
         @Nullable ScheduledView scheduled,
         List<MemberView> members,
         DnsNamesView dns,
+        String jdbcUrl,
         List<Problem> problems,
         @Nullable ReadinessView readiness) {
     public GroupView {

@@ -20,6 +20,11 @@ public final class Leases {
         return leaseMillis + RESTART_MILLIS;
     }
 
+    /** The age of a lease at which the primary's agent asks its peers to renew it, in the unit of the argument. */
+    public static long peerRequestAge(long lease) {
+        return lease * 2 / 5;
+    }
+
     /**
      * How long the agent of a former primary with waiting commits puts its seal off while no candidate is selected, in
      * ms. The masters must wait longer than this for that seal.

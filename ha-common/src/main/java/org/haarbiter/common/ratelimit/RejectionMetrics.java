@@ -26,7 +26,7 @@ public final class RejectionMetrics extends Collector {
     public List<MetricFamilySamples> collect() {
         CounterMetricFamily rejected = new CounterMetricFamily(
                 "ha_requests_rejected",
-                "rejections by listener (masters: agents, raft, sentinel, admin; agents: agents, metrics, health, backup) and reason: connections (too many), rate (rate limit exceeded), protocol (malformed, too long, missing or wrong certificate), access (unauthenticated or unauthorized)",
+                "rejections by listener (masters: agents, raft, sentinel, sentinel-tls, admin; agents: agents, metrics, health, backup) and reason: connections (too many), rate (rate limit exceeded), protocol (malformed, too long, missing or wrong certificate), access (unauthenticated or unauthorized)",
                 List.of("port", "reason"));
         for (ConnectionLimits port : ports.get()) {
             for (Map.Entry<String, Long> count : port.rejections().entrySet()) {

@@ -300,6 +300,15 @@ public final class TlsContext {
         return problem;
     }
 
+    /** Each trusted CA's certificate in PEM, in a stable order. */
+    public List<String> caCertificates() {
+        return loaded.trustAnchors().stream()
+                .map(anchor -> Pem.encode(List.of(anchor.getTrustedCert())))
+                .distinct()
+                .sorted()
+                .toList();
+    }
+
     /** The names in this process's own certificate. */
     public CertificateNames ownNames() {
         return loaded.ownNames();

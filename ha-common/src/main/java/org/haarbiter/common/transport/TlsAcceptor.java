@@ -108,7 +108,7 @@ public final class TlsAcceptor implements AutoCloseable {
      * @param maxConnections the maximum number of connections; up to a quarter may be unauthenticated ones from unknown
      *     addresses
      * @param maxPerAddress the maximum number of connections from one address
-     * @param tls false if clients do not authenticate; connections are then only counted
+     * @param tls false if clients need not use TLS; connections are then only counted until {@link #admitHandshake}
      */
     public TlsAcceptor(String port, int maxConnections, int maxPerAddress, boolean tls, Ticker ticker) {
         this.limits = new ConnectionLimits(port, maxConnections, maxPerAddress);
@@ -277,6 +277,22 @@ public final class TlsAcceptor implements AutoCloseable {
             limits.release(address);
             removePending(channel);
         });
+        return true;
+    }
+
+    /**
+     * Applies the limits of handshakes to an admitted connection that begins one, on a port that also serves plaintext.
+     * Returns false if the caller must close it.
+     */
+    public boolean admitHandshake(Channel channel, String address) {
+        long now = ticker.nanos();
+        String problem = rejectionReason(address, now);
+        if (problem != null) {
+            limits.recordRejection(ConnectionLimits.Reason.RATE, address, problem, now);
+            return false;
+        }
+        makeRoom(address, now);
+        addPending(channel, address);
         return true;
     }
 

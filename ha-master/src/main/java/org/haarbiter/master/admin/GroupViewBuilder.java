@@ -214,8 +214,35 @@ final class GroupViewBuilder {
                 scheduledSwitchover(),
                 members,
                 dns,
+                jdbcUrl(),
                 problems,
                 readiness == null ? null : toView(readiness));
+    }
+
+    /**
+     * The client uses the URL's host only while no master reports a route. That is the write name if the group has one,
+     * because a member's address may later belong to another server.
+     */
+    private String jdbcUrl() {
+        String driver = engine();
+        String primary = members.stream()
+                .filter(member -> member.name().equals(observed.primary()))
+                .map(MemberView::address)
+                .findFirst()
+                .orElse("");
+        if (!List.of("mysql", "mariadb").contains(driver)
+                || primary.isEmpty()
+                || masterInfo.clientParameters().isEmpty()) {
+            return "";
+        }
+        MasterInfo.Zone zone = masterInfo.zone();
+        String host = group == null || zone.templates().isEmpty()
+                ? primary
+                : (zone.templates().get(0).replace("{group}", name) + "." + zone.name()).replaceFirst("\\.$", "")
+                        + primary.substring(primary.lastIndexOf(':'));
+        return "jdbc:" + driver + "://" + host + "/DATABASE?socketFactory=org.haarbiter.client."
+                + (driver.equals("mysql") ? "Mysql" : "Mariadb") + "SocketFactory&haGroup=" + name + "&"
+                + masterInfo.clientParameters();
     }
 
     private static ReadinessView toView(Readiness readiness) {

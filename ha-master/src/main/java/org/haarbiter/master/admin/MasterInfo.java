@@ -26,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  * @param masters every voter, as this master sees it
  * @param timestamps when this master became leader, and when its certificate expires
  * @param zone the managed DNS zone
+ * @param clientParameters the masters' part of a URL of {@code ha-client}; empty if they have no Sentinel port
  * @param lastSwitch returns a group's latest switch within the last year that changed the primary, or null
  * @param groupProblems returns the group problems that do not come from member reports, such as rejected heartbeats and
  *     DNS checks
@@ -41,6 +42,7 @@ public record MasterInfo(
         List<MasterView> masters,
         MastersView.Timestamps timestamps,
         Zone zone,
+        String clientParameters,
         Function<String, WhyView.@Nullable CompletedSwitch> lastSwitch,
         Function<String, List<Problem>> groupProblems,
         List<Problem> fleetProblems) {

@@ -50,6 +50,7 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
     private final MasterLoop loop;
     private final @Nullable RouteFeed routes;
     private final LinkServer server;
+    private final Map<String, Long> leaseMillisByGroup = new ConcurrentHashMap<>();
     private final long retentionNanos;
 
     /** The problems of rejected heartbeats, by group and member, with the time of the last rejection. */
@@ -65,9 +66,13 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
     private record Rejection(String group, Problem problem, long nanos) {}
 
     private record AgentReplyPath(
-            AgentConnection agent, String group, @Nullable RouteFeed routes) implements MasterLoop.ReplyPath {
+            AgentConnection agent, String group, @Nullable RouteFeed routes, Map<String, Long> leases)
+            implements MasterLoop.ReplyPath {
         @Override
         public void send(HeartbeatResponse response) {
+            if (response.goal().role() == TargetRole.PRIMARY) {
+                leases.put(group, response.goal().leaseMillis());
+            }
             if (routes != null && response.goal().role() == TargetRole.DRAINED) {
                 // To the protocol this is a slow network: a late response never extends a lease.
                 routes.afterTransactionsEnd(group, () -> agent.send(response));
@@ -142,7 +147,7 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
             loop.submitHeartbeat(
                     withVerifiedMetricsAddress(from, heartbeat),
                     arrivedNanos,
-                    new AgentReplyPath(from, heartbeat.report().group(), routes));
+                    new AgentReplyPath(from, heartbeat.report().group(), routes, leaseMillisByGroup));
         }
     }
 
@@ -208,11 +213,19 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
                         report.withAgentStatus(report.agentStatus().withoutMetrics()));
     }
 
+    /** The lease that this master has last granted to the group's primary, in ms, or else the default. */
+    long lastLeaseMillis(String group, long defaultMillis) {
+        return leaseMillisByGroup.getOrDefault(group, defaultMillis);
+    }
+
     /**
      * Registers each server's address with the listener, so that unauthenticated clients cannot lock agents out, even
      * just after a start.
      */
     void onApplied(ClusterState before, ClusterState after) {
+        if (after.groups().size() < before.groups().size()) {
+            leaseMillisByGroup.keySet().retainAll(after.groups().keySet());
+        }
         for (Group group : after.changedSince(before)) {
             for (Member member : group.members().values()) {
                 // No DNS lookups on the decision thread.

@@ -1,6 +1,7 @@
 package org.haarbiter.master.daemon;
 
 import io.prometheus.client.CollectorRegistry;
+import java.net.InetAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -141,6 +142,11 @@ final class DnsManager implements AutoCloseable {
         if (isLeader) {
             publishChangedRecords(ClusterState.empty(), state);
         }
+    }
+
+    /** See {@link EmbeddedDnsServer#regionOf}. */
+    String regionOf(InetAddress client) {
+        return embeddedDns.regionOf(client);
     }
 
     /** Why the embedded DNS server does not run although it is on; null otherwise. */

@@ -695,6 +695,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                         node.dns().nameTemplates(),
                         shared.sitesByRegion(),
                         this::dnsStatus),
+                node.clientParameters(),
                 lastSwitches::get,
                 node::groupProblems,
                 node.statusProblems());

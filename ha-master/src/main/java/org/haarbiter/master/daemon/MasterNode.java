@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
+import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -85,6 +86,8 @@ import org.haarbiter.master.raft.RaftSettings;
 import org.haarbiter.master.raft.RaftStartException;
 import org.haarbiter.master.report.CapacityTracker;
 import org.haarbiter.master.report.ReportScheduler;
+import org.haarbiter.master.sentinel.ClusterTrust;
+import org.haarbiter.master.sentinel.ReadNames;
 import org.haarbiter.master.sentinel.SentinelGroups;
 import org.haarbiter.master.sentinel.SentinelServer;
 import org.haarbiter.master.sentinel.SentinelSettings;
@@ -110,6 +113,8 @@ public final class MasterNode implements AutoCloseable {
 
     /** The number with which the gain of the warm-up was measured. */
     private static final int WARMUP_SWITCHES = 72;
+
+    private static final int MAX_NAMED_CLIENTS = 5;
 
     private static final Duration WARMUP_PAUSE = Duration.ofMillis(30);
 
@@ -244,8 +249,8 @@ public final class MasterNode implements AutoCloseable {
                         this::publishSentinelEvent);
         this.sentinel = sentinelSettings == null || sentinelGroups == null
                 ? null
-                : new SentinelServer(
-                        sentinelSettings, settings.security().sentinelTls() ? tls : null, sentinelGroups, log::catchUp);
+                : new SentinelServer(sentinelSettings, tls, sentinelGroups, log::catchUp);
+        followReadNames();
         this.admission = new AgentAdmission(settings, tls, loop, sentinel == null ? null : sentinel.routes());
         this.descriptors = new DescriptorBudget(
                 DescriptorBudget.processLimit(),
@@ -259,6 +264,7 @@ public final class MasterNode implements AutoCloseable {
         List<ConnectionLimits> ports = new ArrayList<>(List.of(admission.limits(), log.limits()));
         if (sentinel != null) {
             ports.add(sentinel.limits());
+            ports.add(sentinel.tlsLimits());
         }
         AdminServer adminServer = admin;
         if (adminServer != null) {
@@ -396,7 +402,52 @@ public final class MasterNode implements AutoCloseable {
         hooks.setSettings(current.hooks());
         reports.setSettings(current.reports());
         dns.configure(current.dns(), state);
+        followReadNames();
         metrics.updateEndpoints(state.endpoints(), current.sitesByRegion());
+    }
+
+    private void followReadNames() {
+        SharedSettings.Dns zone = shared.current().dns();
+        if (sentinel != null) {
+            sentinel.routes()
+                    .setReadNames(
+                            zone == null
+                                    ? ReadNames.DEFAULTS
+                                    : new ReadNames(zone.planner(), zone.sitesByRegion(), dns::regionOf));
+        }
+    }
+
+    /** Less than the setting if the group's primary has requested a short lease. */
+    private int switchoverGraceMillis(String group) {
+        Timing timing = settings.timing();
+        return Math.min(
+                shared.current().decisions().switchoverGraceMillis(),
+                SharedSettings.maxGraceMillis(admission.lastLeaseMillis(group, timing.leaseMillis()), timing));
+    }
+
+    /** The Sentinel addresses of the voters, by name. Hand-written settings may still list a removed master. */
+    private SortedMap<String, HostPort> sentinelVoters() {
+        List<HostPort> voters = log.members();
+        TreeMap<String, HostPort> addresses = new TreeMap<>();
+        settings.masters().forEach((name, master) -> {
+            if (master.sentinel() != null && voters.contains(master.raft())) {
+                addresses.put(name, master.sentinel());
+            }
+        });
+        return addresses;
+    }
+
+    /** The parameters with which {@code ha-client} finds and verifies the masters; empty if it cannot use them. */
+    String clientParameters() {
+        SortedMap<String, HostPort> voters = sentinelVoters();
+        if (voters.isEmpty()) {
+            return "";
+        }
+        return "haMasters=" + voters.values().stream().map(HostPort::toString).collect(Collectors.joining(","))
+                + (tls == null
+                        ? ""
+                        : "&haCluster=" + String.join(",", new ClusterTrust(settings.clusterId(), tls).pins()))
+                + (settings.security().sentinelCredentials() == null ? "" : "&haPassword=PASSWORD");
     }
 
     SharedSettingsTracker shared() {
@@ -466,6 +517,23 @@ public final class MasterNode implements AutoCloseable {
                         "This master has 'allow-plaintext: true', so every client that reaches its ports can control all groups.",
                         "Replace that setting with a section 'tls' on all masters and agents (docs/how-to/security.md).")
                 : null;
+    }
+
+    /** Without TLS on the masters, clients have no choice, and the warning about plaintext covers them. */
+    private @Nullable Problem plaintextClientsProblem() {
+        SortedSet<String> clients =
+                sentinel == null || tls == null ? null : sentinel.routes().plaintextClients();
+        if (clients == null || clients.isEmpty()) {
+            return null;
+        }
+        return Problem.warning(
+                ProblemCode.PLAINTEXT_CLIENTS,
+                "Applications on " + clients.stream().limit(MAX_NAMED_CLIENTS).collect(Collectors.joining(", "))
+                        + (clients.size() > MAX_NAMED_CLIENTS
+                                ? " and " + (clients.size() - MAX_NAMED_CLIENTS) + " more host(s)"
+                                : "")
+                        + " use ha-client without TLS, so a forged message can redirect them.",
+                "Add haCluster to their URL, as 'hactl group show GROUP' prints it.");
     }
 
     /**
@@ -600,6 +668,7 @@ public final class MasterNode implements AutoCloseable {
         Stream.of(
                         audit.problem(),
                         plaintextProblem(),
+                        plaintextClientsProblem(),
                         secretProblem(),
                         descriptors.problem(),
                         log.diskProblem(),
@@ -618,7 +687,8 @@ public final class MasterNode implements AutoCloseable {
             Stream.ofNullable(sentinelCertificateProblem(settings, tls.ownNames()))
                     .forEach(problems::add);
         }
-        // The warning about plaintext covers this port. Without Redis groups it reveals no server.
+        // The warning about plaintext covers this port. Only Redis groups can be listed; a SQL group's addresses are
+        // revealed only to a client that knows its name.
         if (!settings.security().allowPlaintext()
                 && loop.state().groups().values().stream()
                         .anyMatch(group -> group.protocol() == ReplicationProtocol.REDIS)) {
@@ -630,12 +700,13 @@ public final class MasterNode implements AutoCloseable {
 
     /**
      * The problems that this master reports to the leader: those that threaten the quorum or its backups, and those
-     * with its settings. Thread-safe; does not block.
+     * with its settings and its clients. Thread-safe; does not block.
      */
     private List<Problem> quorumProblems() {
         CertificateReloader reloader = certReloader;
         Stream<Problem> own = Stream.of(
                         plaintextProblem(),
+                        plaintextClientsProblem(),
                         secretProblem(),
                         log.diskProblem(),
                         caProblem(),
@@ -744,8 +815,10 @@ public final class MasterNode implements AutoCloseable {
 
     private final class LoopObserver implements MasterLoop.Observer {
         private static final long FLEET_PROBLEMS_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+        private static final long VOTERS_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
         private long fleetProblemsDueNanos = Long.MIN_VALUE;
+        private long votersDueNanos = Long.MIN_VALUE;
         private boolean isLeader;
         private CompletableFuture<Long> settingsCommit = CompletableFuture.completedFuture(0L);
 
@@ -776,8 +849,7 @@ public final class MasterNode implements AutoCloseable {
                 sentinelGroups.onApplied(after);
             }
             if (sentinel != null) {
-                // The drain must still end within the primary's lease, which is at least four intervals.
-                sentinel.routes().onApplied(after, isLeader, settings.timing().heartbeatIntervalMillis());
+                sentinel.routes().onApplied(after, isLeader, MasterNode.this::switchoverGraceMillis);
             }
         }
 
@@ -838,6 +910,10 @@ public final class MasterNode implements AutoCloseable {
                     System.currentTimeMillis());
             if (sentinelGroups != null) {
                 sentinelGroups.tick(arbiter, nowNanos, System.currentTimeMillis());
+            }
+            if (sentinel != null && nowNanos >= votersDueNanos) {
+                votersDueNanos = nowNanos + VOTERS_INTERVAL_NANOS;
+                sentinel.routes().setVoters(sentinelVoters());
             }
             if (systemd.isEnabled()) {
                 int groups = arbiter.state().groups().size();

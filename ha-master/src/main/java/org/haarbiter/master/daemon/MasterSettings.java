@@ -89,7 +89,8 @@ public record MasterSettings(
      * The TLS settings and the login of the Sentinel port.
      *
      * @param sentinelCredentials the credentials required from Redis Sentinel clients; null for none
-     * @param sentinelTls true if the Sentinel port uses TLS, which requires {@code sentinelCredentials} and {@code tls}
+     * @param sentinelTls true if the Sentinel port accepts only TLS, which requires {@code sentinelCredentials} and
+     *     {@code tls}
      * @param tls the TLS settings for agents, Raft and the admin port; null for plaintext
      * @param allowPlaintext true if the operator allows plaintext on other addresses than loopback
      */
@@ -279,7 +280,6 @@ public record MasterSettings(
                 key,
                 true,
                 "requires a 'tls' section, whose certificate the Sentinel port presents");
-        // Without a login, every client would get the limits of a known address, which allow many handshakes.
         root.check(
                 !enabled || root.has("sentinel-credentials-file"),
                 key,
@@ -298,7 +298,8 @@ public record MasterSettings(
             }
         });
         return sentinelAddresses.containsKey(name)
-                ? new SentinelSettings(clusterId, name, sentinelAddresses, security.sentinelCredentials())
+                ? new SentinelSettings(
+                        clusterId, name, sentinelAddresses, security.sentinelCredentials(), security.sentinelTls())
                 : null;
     }
 

@@ -12,6 +12,7 @@ import java.util.regex.Pattern;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Leases;
 import org.haarbiter.common.model.goal.StampAuthenticator;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.settings.Credentials;
@@ -83,6 +84,7 @@ public record SharedSettings(
             "reports",
             "site-policy",
             "survive",
+            "switchover-grace-millis",
             "sync-replica-timeout-millis");
 
     /** The default lag limit, in ms: a replica that lags more serves no reads. */
@@ -93,6 +95,9 @@ public record SharedSettings(
      * longer.
      */
     private static final int MAX_FAILOVER_WAIT_MILLIS = 1_000;
+
+    /** Enough for interactive transactions. New ones wait meanwhile, so a batch job must not hold them for longer. */
+    private static final int DEFAULT_SWITCHOVER_GRACE_MILLIS = 1_000;
 
     private static final Pattern LABEL_WITH_GROUP =
             Pattern.compile("(?!\\.|.*\\.\\.|.*\\.$)[A-Za-z0-9_.-]*\\{group\\}[A-Za-z0-9_.-]*");
@@ -107,13 +112,15 @@ public record SharedSettings(
      * @param massFailure the limits that apply when many groups lose their primaries at once
      * @param cooldown how long a group waits after an automatic failover before the next one
      * @param rebuilds the limits on automatic rebuilds
+     * @param switchoverGraceMillis how long a switchover waits for the open transactions of {@code ha-client}
      */
     record Decisions(
             DefaultPolicies policies,
             RuleSettings.Waits waits,
             MassFailureSettings massFailure,
             FailoverCooldown cooldown,
-            RebuildLimits rebuilds) {}
+            RebuildLimits rebuilds,
+            int switchoverGraceMillis) {}
 
     /**
      * The access rules of the admin port, other than the users.
@@ -213,11 +220,12 @@ public record SharedSettings(
         Timing timing = local.timing();
         SettingsSection dns = root.section("dns");
         SettingsSection rebuild = root.section("rebuild");
+        int drainMillis = root.intAt("drain-timeout-millis", 5_000, 100, 600_000);
         return new SharedSettings(
                 new Decisions(
                         policies(root, timing, rebuild),
                         new RuleSettings.Waits(
-                                root.intAt("drain-timeout-millis", 5_000, 100, 600_000),
+                                drainMillis,
                                 root.intAt("adoption-delay-millis", 2 * timing.heartbeatTimeoutMillis(), 100, 600_000),
                                 root.intAt(
                                         "sync-replica-timeout-millis",
@@ -227,12 +235,40 @@ public record SharedSettings(
                                 timing.heartbeatIntervalMillis()),
                         massFailure(root.section("mass-failure"), timing),
                         cooldown(root.section("failover-cooldown")),
-                        rebuilds(rebuild)),
+                        rebuilds(rebuild),
+                        switchoverGraceMillis(root, timing, drainMillis)),
                 dns.isPresent() ? dns(dns, local) : null,
                 access(root.section("access"), local),
                 hooks(root.section("hooks")),
                 ReportSettings.read(root.section("reports")),
                 ConsoleSettings.read(root.section("console")));
+    }
+
+    /** The wait is part of the drain, during which the primary's lease is not renewed. */
+    private static int switchoverGraceMillis(SettingsSection root, Timing timing, int drainMillis) {
+        String key = "switchover-grace-millis";
+        int leaseLimit = maxGraceMillis(timing.leaseMillis(), timing);
+        int max = Math.min(leaseLimit, drainMillis / 2);
+        int millis = root.intAt(key, Math.min(DEFAULT_SWITCHOVER_GRACE_MILLIS, max), 0, 300_000);
+        root.check(
+                millis <= max,
+                key,
+                millis,
+                "must be at most " + max
+                        + (max == leaseLimit
+                                ? " (which the lease of " + timing.leaseMillis() + " ms allows)"
+                                : " (half of drain-timeout-millis)"));
+        return millis;
+    }
+
+    /**
+     * The longest wait for open transactions during which a primary with this lease stays writable. Later its agent
+     * asks its peers for a lease, learns of the switchover's epoch, and fences the server. The last renewal may be one
+     * interval old, and a fifth of an interval allows for delays. Every lease covers one interval.
+     */
+    static int maxGraceMillis(long leaseMillis, Timing timing) {
+        int interval = timing.heartbeatIntervalMillis();
+        return (int) Math.max(interval, Leases.peerRequestAge(leaseMillis) - interval - interval / 5);
     }
 
     private static HookSettings hooks(SettingsSection section) {
@@ -388,9 +424,15 @@ public record SharedSettings(
     private static Dns dns(SettingsSection section, MasterSettings local) {
         String zone = DnsNameSyntax.absolute(section.string("zone", ZONE, "a domain name"));
         String writeName = section.string(
-                "write-name", "{group}-rw", LABEL_WITH_GROUP, "a name within the zone, with {group} in it");
+                "write-name",
+                GroupRecordPlanner.DEFAULT_WRITE_NAME,
+                LABEL_WITH_GROUP,
+                "a name within the zone, with {group} in it");
         String readName = section.string(
-                "read-name", "{group}-ro", LABEL_WITH_GROUP, "a name within the zone, with {group} in it");
+                "read-name",
+                GroupRecordPlanner.DEFAULT_READ_NAME,
+                LABEL_WITH_GROUP,
+                "a name within the zone, with {group} in it");
         section.check(!readName.equalsIgnoreCase(writeName), "read-name", readName, "must differ from write-name");
         return new Dns(
                 zone,

@@ -1,6 +1,7 @@
 package org.haarbiter.master.dns;
 
 import java.io.IOException;
+import java.net.InetAddress;
 import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -97,6 +98,12 @@ public final class EmbeddedDnsServer implements AutoCloseable {
         serverSettings = settings.server();
         servedIndex = -1;
         onApplied(state);
+    }
+
+    /** The region of a client's address; empty if it has none, or while the server does not run. Any thread. */
+    public String regionOf(InetAddress client) {
+        Running current = running;
+        return current == null ? "" : current.server().regionOf(client);
     }
 
     /** Closes the ports, without waiting for that. */

@@ -1,6 +1,7 @@
 package org.haarbiter.master.dns;
 
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
@@ -26,6 +27,12 @@ import org.jspecify.annotations.Nullable;
  * @param ttlSeconds the TTL of all these records
  */
 public record GroupRecordPlanner(String writeName, String readName, int ttlSeconds) {
+
+    /** The default of {@code dns.write-name}. */
+    public static final String DEFAULT_WRITE_NAME = "{group}-rw";
+
+    /** The default of {@code dns.read-name}. */
+    public static final String DEFAULT_READ_NAME = "{group}-ro";
 
     private static final String GROUP_PLACEHOLDER = "{group}";
 
@@ -62,15 +69,50 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
             }
         }
         for (Map.Entry<String, TrafficClass> entry : group.dns().classes().entrySet()) {
-            SortedSet<String> members = switch (entry.getValue().target()) {
-                case PRIMARY -> primary(group);
-                case REPLICAS -> readers(group);
-                case NONE -> new TreeSet<String>();
-                case MEMBERS -> resolvePinned(entry, group, problems);
-            };
-            names.add(addressName(entry.getKey(), members, group));
+            names.add(addressName(entry.getKey(), membersOf(entry, group, problems), group));
         }
         return new Plan(new DesiredRecords(group.name(), group.dnsEpoch(), epochName(group.name()), names), problems);
+    }
+
+    private static SortedSet<String> membersOf(
+            Map.Entry<String, TrafficClass> entry, Group group, List<Problem> problems) {
+        return switch (entry.getValue().target()) {
+            case PRIMARY -> primary(group);
+            case REPLICAS -> readers(group);
+            case NONE -> new TreeSet<String>();
+            case MEMBERS -> resolvePinned(entry, group, problems);
+        };
+    }
+
+    /**
+     * The members of the read name, and then those of each traffic class that does not follow the primary.
+     *
+     * @param sites the sites of the client's region, nearest first; empty for a client outside all regions
+     */
+    public Map<String, SortedSet<String>> readMembers(Group group, List<String> sites) {
+        Map<String, SortedSet<String>> members = new LinkedHashMap<>();
+        SortedSet<String> nearest = nearestReaders(group, sites);
+        members.put(readNameOf(group.name()), nearest.isEmpty() ? readers(group) : nearest);
+        for (Map.Entry<String, TrafficClass> entry : group.dns().classes().entrySet()) {
+            if (entry.getValue().target() != TrafficClass.Target.PRIMARY) {
+                members.put(entry.getKey(), membersOf(entry, group, new ArrayList<>()));
+            }
+        }
+        return members;
+    }
+
+    /** The readers with an IP address in the first of these sites that has any; empty if none has. */
+    static SortedSet<String> nearestReaders(Group group, List<String> sites) {
+        TreeSet<String> nearest = new TreeSet<>();
+        for (int i = 0; i < sites.size() && nearest.isEmpty(); i++) {
+            for (String reader : group.readers()) {
+                if (group.member(reader).site().equals(sites.get(i))
+                        && !addressesOf(group, reader).isEmpty()) {
+                    nearest.add(reader);
+                }
+            }
+        }
+        return nearest;
     }
 
     /**

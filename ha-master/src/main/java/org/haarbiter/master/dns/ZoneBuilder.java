@@ -289,17 +289,11 @@ public final class ZoneBuilder {
     private SortedMap<String, List<String>> readersByRegion(Group group) {
         TreeMap<String, List<String>> byRegion = new TreeMap<>();
         sitesByRegion.forEach((region, sites) -> {
-            for (String site : sites) {
-                TreeSet<String> hosts = new TreeSet<>();
-                for (String reader : group.readers()) {
-                    if (group.member(reader).site().equals(site)) {
-                        hosts.addAll(GroupRecordPlanner.addressesOf(group, reader));
-                    }
-                }
-                if (!hosts.isEmpty()) {
-                    byRegion.put(region, List.copyOf(hosts));
-                    return;
-                }
+            TreeSet<String> hosts = new TreeSet<>();
+            GroupRecordPlanner.nearestReaders(group, sites)
+                    .forEach(reader -> hosts.addAll(GroupRecordPlanner.addressesOf(group, reader)));
+            if (!hosts.isEmpty()) {
+                byRegion.put(region, List.copyOf(hosts));
             }
         });
         return byRegion;

@@ -1,5 +1,6 @@
 package org.haarbiter.master.sentinel;
 
+import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -9,6 +10,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
@@ -16,6 +20,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
+import java.util.function.ToIntFunction;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
@@ -25,13 +30,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Pushes the primaries of SQL groups to {@code ha-client}, on the Sentinel port. Every message is a RESP array of
+ * Pushes the routes of SQL groups to {@code ha-client}, on the Sentinel port. Every message is a RESP array of
  * strings:
  *
  * <pre>
  * from the client  ARBITER WATCH GROUP...     requests the groups' routes, now and after each change
  *                  ARBITER IDLE GROUP EPOCH   it has no open transaction on the draining primary
- * from the master  route GROUP EPOCH STATE HOST PORT LOSSLESS
+ *                  ARBITER TRUST              with TLS, before the login; see {@link ClusterTrust}
+ * from the master  master CLUSTER NAME COUNT (NAME HOST:PORT)...
+ *                                             this master, and all voters; first, and after each change
+ *                  readers GROUP HEALTHY COUNT (NAME SERVERS)...
+ *                                             part of the route that follows it: the servers that are not lost, and
+ *                                             those for the read name and the traffic classes, as HOST:PORT,...
+ *                  route GROUP EPOCH STATE HOST PORT LOSSLESS
  *                                             STATE is draining, sealing, promoting or steady; LOSSLESS is 0 or 1
  *                  unmanaged GROUP
  *                  quorum 0|1                 every second: whether this master's routes are current; the client
@@ -53,6 +64,22 @@ public final class RouteFeed {
 
         /** The {@link System#nanoTime} of the client's last command. */
         long lastCommandNanos();
+
+        InetAddress address();
+
+        boolean usesTls();
+    }
+
+    /** What a client watches. */
+    private static final class Subscription {
+        final BitSet filter = new BitSet();
+
+        /** The region whose readers it has been sent. */
+        String region;
+
+        Subscription(String region) {
+            this.region = region;
+        }
     }
 
     private static final Logger LOG = LoggerFactory.getLogger(RouteFeed.class);
@@ -71,7 +98,7 @@ public final class RouteFeed {
     private static final int FILTER_BITS = 1 << 14;
 
     /** About 10 KB, which a socket accepts at once. */
-    private static final int ROUTES_PER_WRITE = 100;
+    private static final int ROUTES_PER_WRITE = 50;
 
     /**
      * A follower only repeats the leader's messages, for clients that cannot reach the leader. It waits 1 ms for this
@@ -100,31 +127,71 @@ public final class RouteFeed {
 
     private final ScheduledExecutorService thread;
     private final Supplier<CompletableFuture<Void>> catchUp;
-    private final Map<Watcher, BitSet> watchers = new LinkedHashMap<>();
+    private final Map<Watcher, Subscription> watchers = new LinkedHashMap<>();
     private final Set<String> changed = ConcurrentHashMap.newKeySet();
     private final Map<String, Drain> drains = new ConcurrentHashMap<>();
     private final AtomicBoolean deliveryScheduled = new AtomicBoolean();
     private volatile ClusterState state = ClusterState.empty();
     private volatile int watcherCount;
+    private volatile ReadNames readNames = ReadNames.DEFAULTS;
+    private volatile SortedSet<String> plaintextClients = new TreeSet<>();
+    private final String cluster;
+    private final String masterName;
+    private volatile RespReply identity;
+    private RespReply announcedIdentity;
+
+    /** False if a client's last quorum message may have been negative. */
+    private boolean announcedQuorum = true;
 
     /**
      * Creates a feed without clients.
      *
      * @param catchUp completes when this master has applied all committed entries, and fails without a quorum
      */
-    RouteFeed(ScheduledExecutorService thread, Supplier<CompletableFuture<Void>> catchUp) {
+    RouteFeed(SentinelSettings settings, ScheduledExecutorService thread, Supplier<CompletableFuture<Void>> catchUp) {
+        this.cluster = settings.cluster();
+        this.masterName = settings.name();
+        this.identity = identityOf(cluster, masterName, settings.masters());
+        this.announcedIdentity = identity;
         this.thread = thread;
         this.catchUp = catchUp;
-        thread.scheduleAtFixedRate(
-                this::announceQuorum, QUORUM_INTERVAL_MILLIS, QUORUM_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+        thread.scheduleAtFixedRate(this::tick, QUORUM_INTERVAL_MILLIS, QUORUM_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    private static RespReply identityOf(String cluster, String name, SortedMap<String, HostPort> voters) {
+        List<String> fields = new ArrayList<>(List.of("master", cluster, name, Integer.toString(voters.size())));
+        voters.forEach((voter, address) -> fields.addAll(List.of(voter, address.toString())));
+        return RespReply.bulkStrings(fields.toArray(String[]::new));
+    }
+
+    /** Sets the Sentinel addresses of the voting masters, by name. Clients learn them within a second. Any thread. */
+    public void setVoters(SortedMap<String, HostPort> voters) {
+        identity = identityOf(cluster, masterName, voters);
+    }
+
+    /** Replaces the read names, and publishes all groups again. For the decision thread. */
+    public void setReadNames(ReadNames names) {
+        ReadNames before = readNames;
+        readNames = names;
+        if (watcherCount > 0
+                && !(before.planner().equals(names.planner())
+                        && before.sitesByRegion().equals(names.sitesByRegion()))) {
+            changed.addAll(state.groups().keySet());
+            scheduleDelivery(0);
+        }
+    }
+
+    /** The addresses of the clients that watch without TLS, as of the last second. Any thread. */
+    public SortedSet<String> plaintextClients() {
+        return plaintextClients;
     }
 
     /**
      * Publishes the changes of a log entry. For the decision thread.
      *
-     * @param graceMillis how long a switchover waits for open transactions
+     * @param graceMillis returns how long a group's switchover waits for open transactions
      */
-    public void onApplied(ClusterState after, boolean leading, int graceMillis) {
+    public void onApplied(ClusterState after, boolean leading, ToIntFunction<String> graceMillis) {
         ClusterState before = state;
         state = after;
         if (watcherCount == 0) {
@@ -139,9 +206,12 @@ public final class RouteFeed {
                     Drain drain = new Drain(group.epoch());
                     drains.put(group.name(), drain);
                     // Not on the listener's thread, which clients can keep busy.
-                    CompletableFuture.delayedExecutor(graceMillis, TimeUnit.MILLISECONDS, Runnable::run)
+                    CompletableFuture.delayedExecutor(
+                                    graceMillis.applyAsInt(group.name()), TimeUnit.MILLISECONDS, Runnable::run)
                             .execute(() -> end(group.name(), drain));
                 }
+                changed.add(group.name());
+            } else if (previous != null && group.protocol().gtidBased() && !hasSameReaders(group, previous)) {
                 changed.add(group.name());
             }
         }
@@ -151,6 +221,14 @@ public final class RouteFeed {
                     .forEach(changed::add);
         }
         scheduleDelivery(leading ? 0 : Math.min(MAX_FOLLOWER_DELAY_MILLIS, watcherCount / WATCHERS_PER_FOLLOWER_MILLI));
+    }
+
+    /** Compares the inputs of {@link ReadNames#message}, other than the route. */
+    private static boolean hasSameReaders(Group group, Group previous) {
+        return group.members().equals(previous.members())
+                && group.dns().serving().equals(previous.dns().serving())
+                && group.dns().classes().equals(previous.dns().classes())
+                && group.maintenance().downtimes().equals(previous.maintenance().downtimes());
     }
 
     /**
@@ -189,9 +267,14 @@ public final class RouteFeed {
     CompletableFuture<?> handle(Watcher watcher, List<String> request) {
         if (request.size() > 2 && request.get(1).equalsIgnoreCase("WATCH")) {
             List<String> groups = request.subList(2, request.size());
-            BitSet filter = watchers.computeIfAbsent(watcher, unused -> new BitSet());
+            boolean first = !watchers.containsKey(watcher);
+            Subscription subscription =
+                    watchers.computeIfAbsent(watcher, unused -> new Subscription(regionOf(watcher)));
             watcherCount = watchers.size();
-            return quorumMessage().thenAcceptAsync(quorum -> answer(watcher, filter, groups, quorum), thread);
+            if (first) {
+                watcher.send(List.of(announcedIdentity));
+            }
+            return checkQuorum().thenAcceptAsync(quorum -> answer(watcher, subscription, groups, quorum), thread);
         }
         if (request.size() == 4 && request.get(1).equalsIgnoreCase("IDLE")) {
             Drain drain = drains.get(request.get(2));
@@ -204,13 +287,18 @@ public final class RouteFeed {
         return CompletableFuture.completedFuture(null);
     }
 
-    private void answer(Watcher watcher, BitSet filter, List<String> groups, RespReply quorum) {
-        List<RespReply> messages = new ArrayList<>(List.of(quorum));
+    private void answer(Watcher watcher, Subscription subscription, List<String> groups, boolean quorum) {
+        List<RespReply> messages = new ArrayList<>(List.of(quorumMessage(quorum)));
         for (String group : groups) {
-            filter.set(bitOf(group));
-            messages.add(routeOf(group, state.group(group)));
+            subscription.filter.set(bitOf(group));
+            messages.addAll(messagesOf(group, state.group(group), subscription.region));
         }
+        announcedQuorum &= quorum;
         watcher.send(messages);
+    }
+
+    private String regionOf(Watcher watcher) {
+        return readNames.regionOf().apply(watcher.address());
     }
 
     void onClosed(Watcher watcher) {
@@ -226,20 +314,56 @@ public final class RouteFeed {
         }
     }
 
+    private void tick() {
+        RespReply current = identity;
+        if (!current.equals(announcedIdentity)) {
+            announcedIdentity = current;
+            sendToAll(current);
+        }
+        TreeSet<String> plaintext = new TreeSet<>();
+        boolean moved = false;
+        for (Map.Entry<Watcher, Subscription> watcher : watchers.entrySet()) {
+            if (!watcher.getKey().usesTls()) {
+                plaintext.add(watcher.getKey().address().getHostAddress());
+            }
+            // The regions are loaded after this port has opened, and their file may change.
+            String region = regionOf(watcher.getKey());
+            moved |= !region.equals(watcher.getValue().region);
+            watcher.getValue().region = region;
+        }
+        plaintextClients = plaintext;
+        if (moved) {
+            changed.addAll(state.groups().keySet());
+            scheduleDelivery(0);
+        }
+        announceQuorum();
+    }
+
     private void announceQuorum() {
         if (watcherCount > 0) {
-            quorumMessage()
+            checkQuorum()
                     .thenAcceptAsync(
-                            quorum -> List.copyOf(watchers.keySet()).forEach(watcher -> watcher.send(List.of(quorum))),
+                            quorum -> {
+                                announcedQuorum = quorum;
+                                sendToAll(quorumMessage(quorum));
+                            },
                             thread);
         }
     }
 
-    private CompletableFuture<RespReply> quorumMessage() {
+    private void sendToAll(RespReply message) {
+        // Sending may close a connection, which removes its watcher.
+        List.copyOf(watchers.keySet()).forEach(watcher -> watcher.send(List.of(message)));
+    }
+
+    private CompletableFuture<Boolean> checkQuorum() {
         return catchUp.get()
                 .handle((done, failure) -> failure == null)
-                .completeOnTimeout(false, QUORUM_INTERVAL_MILLIS, TimeUnit.MILLISECONDS)
-                .thenApply(confirmed -> RespReply.bulkStrings("quorum", confirmed ? "1" : "0"));
+                .completeOnTimeout(false, QUORUM_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    private static RespReply quorumMessage(boolean confirmed) {
+        return RespReply.bulkStrings("quorum", confirmed ? "1" : "0");
     }
 
     private void scheduleDelivery(int millis) {
@@ -255,24 +379,28 @@ public final class RouteFeed {
     /** Sends only the latest route of a group that has changed several times. */
     private void deliver() {
         deliveryScheduled.set(false);
-        Map<String, RespReply> routes = new LinkedHashMap<>();
+        Map<String, @Nullable Group> groups = new LinkedHashMap<>();
         Map<String, Drain> announced = new HashMap<>();
-        for (Iterator<String> names = changed.iterator(); names.hasNext() && routes.size() < ROUTES_PER_WRITE; ) {
+        for (Iterator<String> names = changed.iterator(); names.hasNext() && groups.size() < ROUTES_PER_WRITE; ) {
             String name = names.next();
             names.remove();
             // Before the state, which is then at least as new.
             Drain drain = drains.get(name);
-            routes.put(name, routeOf(name, state.group(name)));
+            groups.put(name, state.group(name));
             if (drain != null) {
                 announced.put(name, drain);
             }
         }
+        Map<String, Map<String, List<RespReply>>> routesByRegion = new HashMap<>();
         // Sending may close a connection, which removes its watcher.
-        new LinkedHashMap<>(watchers).forEach((watcher, filter) -> {
+        new LinkedHashMap<>(watchers).forEach((watcher, subscription) -> {
+            Map<String, List<RespReply>> routes =
+                    routesByRegion.computeIfAbsent(subscription.region, unused -> new HashMap<>());
             List<RespReply> messages = new ArrayList<>();
-            routes.forEach((name, route) -> {
-                if (filter.get(bitOf(name))) {
-                    messages.add(route);
+            groups.forEach((name, group) -> {
+                if (subscription.filter.get(bitOf(name))) {
+                    messages.addAll(
+                            routes.computeIfAbsent(name, unused -> messagesOf(name, group, subscription.region)));
                     Drain drain = announced.get(name);
                     if (drain != null && System.nanoTime() - watcher.lastCommandNanos() < SILENCE_NANOS) {
                         drain.busy.add(watcher);
@@ -288,7 +416,18 @@ public final class RouteFeed {
                 end(name, drain);
             }
         });
+        if (!announcedQuorum) {
+            // A client that has connected during an election uses no route before this master has confirmed a quorum.
+            announcedQuorum = true;
+            announceQuorum();
+        }
         scheduleDelivery(0);
+    }
+
+    private List<RespReply> messagesOf(String name, @Nullable Group group, String region) {
+        return group == null || !group.protocol().gtidBased()
+                ? List.of(routeOf(name, group))
+                : List.of(readNames.message(group, region), routeOf(name, group));
     }
 
     private static int bitOf(String group) {

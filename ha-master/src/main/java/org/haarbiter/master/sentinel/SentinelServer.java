@@ -6,6 +6,7 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
@@ -22,6 +23,7 @@ import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.GlobalEventExecutor;
 import io.netty.util.concurrent.ScheduledFuture;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -50,6 +52,8 @@ import org.slf4j.LoggerFactory;
 /**
  * The listener for Redis Sentinel clients. It responds to a query about groups only after a quorum has confirmed that
  * this master is up to date. Otherwise the client gets an error and tries another master.
+ *
+ * <p>A master with a certificate serves TLS and plaintext on this one port, unless its settings require TLS.
  */
 public final class SentinelServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SentinelServer.class);
@@ -68,6 +72,9 @@ public final class SentinelServer implements AutoCloseable {
 
     /** Divides both limits, because a TLS connection also holds its keys and up to one record of 16 KB on the heap. */
     private static final int TLS_CONNECTION_COST = 4;
+
+    /** The first byte of a TLS connection (RFC 8446, 5.1). No command begins with it. */
+    private static final byte TLS_HANDSHAKE_RECORD = 22;
 
     private static final int MAX_PIPELINED = 128;
 
@@ -112,9 +119,14 @@ public final class SentinelServer implements AutoCloseable {
     private final RouteFeed routes;
     private final ChannelGroup clients = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE);
     private final AtomicLong clientIds = new AtomicLong();
-    private final @Nullable TlsContext tls;
+    private final @Nullable ClusterTrust trust;
+    private final boolean requiresTls;
     private final TlsAcceptor acceptor;
     private final ConnectionLimits limits;
+
+    /** The share of TLS connections, on a port that also serves plaintext. */
+    private final ConnectionLimits tlsLimits = new ConnectionLimits(
+            "sentinel-tls", MAX_CONNECTIONS / TLS_CONNECTION_COST, MAX_PER_ADDRESS / TLS_CONNECTION_COST);
 
     private final Semaphore partialCommandSlots = new Semaphore(MAX_PARTIAL_COMMANDS);
 
@@ -127,7 +139,7 @@ public final class SentinelServer implements AutoCloseable {
     /**
      * Creates the server without binding.
      *
-     * @param tls the master's certificate; null for plaintext. Clients need none: they log in with the password
+     * @param tls the master's certificate; null for only plaintext. Clients need none
      * @param groups the Redis groups as this master knows them
      * @param readIndex starts a read-index request; see {@link ReadIndexBarrier}
      */
@@ -138,14 +150,15 @@ public final class SentinelServer implements AutoCloseable {
             Supplier<CompletableFuture<Void>> readIndex) {
         this.bindAddress = settings.bindAddress();
         this.serverInfo = settings.serverInfo();
-        this.tls = tls;
-        int cost = tls == null ? 1 : TLS_CONNECTION_COST;
+        this.trust = tls == null ? null : new ClusterTrust(settings.cluster(), tls);
+        this.requiresTls = settings.requiresTls();
+        int cost = requiresTls ? TLS_CONNECTION_COST : 1;
         this.acceptor =
-                new TlsAcceptor("sentinel", MAX_CONNECTIONS / cost, MAX_PER_ADDRESS / cost, tls != null, Ticker.SYSTEM);
+                new TlsAcceptor("sentinel", MAX_CONNECTIONS / cost, MAX_PER_ADDRESS / cost, requiresTls, Ticker.SYSTEM);
         this.limits = acceptor.limits();
         this.groups = groups;
         this.barrier = new ReadIndexBarrier(readIndex);
-        this.routes = new RouteFeed(loops.next(), barrier::catchUp);
+        this.routes = new RouteFeed(settings, loops.next(), barrier::catchUp);
     }
 
     /** The routes for {@code ha-client}, which uses the same port. */
@@ -179,14 +192,25 @@ public final class SentinelServer implements AutoCloseable {
     }
 
     private void accept(Channel channel) {
-        String host = channel.remoteAddress() instanceof InetSocketAddress address && address.getAddress() != null
-                ? address.getAddress().getHostAddress()
-                : "";
+        if (!(channel.remoteAddress() instanceof InetSocketAddress remote)) {
+            // The client has already disconnected.
+            channel.close();
+            return;
+        }
         clients.add(channel);
-        if (tls != null) {
+        if (trust == null || requiresTls) {
+            serve(channel, remote.getAddress(), trust);
+        } else {
+            channel.pipeline().addLast(new TlsDetector(remote.getAddress()));
+        }
+    }
+
+    /** Adds a connection's handlers; those of TLS unless {@code presented} is null. */
+    private void serve(Channel channel, InetAddress address, @Nullable ClusterTrust presented) {
+        if (presented != null) {
             acceptor.addTls(
                     channel,
-                    new SslHandler(tls.newServerEngine(), acceptor.handshakeExecutor(channel)),
+                    new SslHandler(presented.tls().newServerEngine(), acceptor.handshakeExecutor(channel)),
                     LOGIN_TIMEOUT_MILLIS);
         }
         channel.pipeline()
@@ -194,13 +218,57 @@ public final class SentinelServer implements AutoCloseable {
                         new RespDecoder(partialCommandSlots),
                         new Client(
                                 channel,
-                                host,
+                                address,
+                                presented,
                                 new SentinelCommandHandler(serverInfo, clientIds.incrementAndGet(), groups)));
+    }
+
+    /** Chooses a connection's handlers by its first byte. */
+    private final class TlsDetector extends ChannelInboundHandlerAdapter {
+        private final InetAddress address;
+
+        TlsDetector(InetAddress address) {
+            this.address = address;
+        }
+
+        @Override
+        public void channelRead(ChannelHandlerContext context, Object message) {
+            ByteBuf bytes = (ByteBuf) message;
+            boolean tls = bytes.getByte(bytes.readerIndex()) == TLS_HANDSHAKE_RECORD;
+            if (tls && !admitTls(context.channel())) {
+                bytes.release();
+                context.close();
+                return;
+            }
+            serve(context.channel(), address, tls ? trust : null);
+            context.pipeline().remove(this);
+            context.pipeline().fireChannelRead(bytes);
+        }
+
+        private boolean admitTls(Channel channel) {
+            String host = address.getHostAddress();
+            if (!tlsLimits.tryAcquire(host, System.nanoTime())) {
+                return false;
+            }
+            channel.closeFuture().addListener(closed -> tlsLimits.release(host));
+            return acceptor.admitHandshake(channel, host);
+        }
+
+        @Override
+        public void exceptionCaught(ChannelHandlerContext context, Throwable error) {
+            LOG.debug("sentinel: {}: {}", address, ErrorText.of(error));
+            context.close();
+        }
     }
 
     /** The listener's connection limits and rejection counts, for metrics. */
     public ConnectionLimits limits() {
         return limits;
+    }
+
+    /** The same for the TLS connections of a port that also serves plaintext. */
+    public ConnectionLimits tlsLimits() {
+        return tlsLimits;
     }
 
     /** Sends an event to all its subscribers. Any thread. */
@@ -247,7 +315,12 @@ public final class SentinelServer implements AutoCloseable {
 
     private final class Client extends SimpleChannelInboundHandler<List<String>> implements RouteFeed.Watcher {
         private final Channel channel;
+        private final InetAddress address;
         private final String host;
+
+        /** Null on a plaintext connection. */
+        private final @Nullable ClusterTrust presented;
+
         private final SentinelCommandHandler handler;
         private final ArrayDeque<List<String>> pending = new ArrayDeque<>();
         private boolean busy;
@@ -260,9 +333,11 @@ public final class SentinelServer implements AutoCloseable {
         /** Set from the end of the TLS handshake until the client has logged in. */
         private @Nullable ScheduledFuture<?> loginTimeout;
 
-        Client(Channel channel, String host, SentinelCommandHandler handler) {
+        Client(Channel channel, InetAddress address, @Nullable ClusterTrust presented, SentinelCommandHandler handler) {
             this.channel = channel;
-            this.host = host;
+            this.address = address;
+            this.host = address.getHostAddress();
+            this.presented = presented;
             this.handler = handler;
         }
 
@@ -336,6 +411,11 @@ public final class SentinelServer implements AutoCloseable {
                     // This command still runs, so that others behind the same address cannot starve a client.
                     throttle(context);
                 }
+                if (presented != null && request.equals(List.of("ARBITER", "TRUST"))) {
+                    // Before the login, because the client sends its password only to a master that it has verified.
+                    send(context, SentinelCommandHandler.Response.of(presented.message()));
+                    continue;
+                }
                 if (handler.isAuthenticated() && RouteFeed.isCommand(request)) {
                     watch(context, request);
                     continue;
@@ -401,6 +481,16 @@ public final class SentinelServer implements AutoCloseable {
         @Override
         public long lastCommandNanos() {
             return lastCommandNanos;
+        }
+
+        @Override
+        public InetAddress address() {
+            return address;
+        }
+
+        @Override
+        public boolean usesTls() {
+            return presented != null;
         }
 
         @Override

@@ -19,12 +19,14 @@ import org.jspecify.annotations.Nullable;
  * @param name this master's name
  * @param masters each master's Sentinel address, by name, including this master
  * @param credentials the credentials required from clients; null for none
+ * @param requiresTls true if plaintext is rejected
  */
 public record SentinelSettings(
         String cluster,
         String name,
         SortedMap<String, HostPort> masters,
-        @Nullable Credentials credentials) {
+        @Nullable Credentials credentials,
+        boolean requiresTls) {
 
     /** Rejects settings in which this master has no address. */
     public SentinelSettings {

@@ -36,6 +36,7 @@ class AvailabilityReportTest {
             List.of(),
             new MastersView.Timestamps(0, 0),
             MasterInfo.Zone.NONE,
+            "",
             group -> null,
             group -> List.of(),
             List.of());

@@ -25,6 +25,7 @@ class MastersViewTest {
                         masters,
                         new MastersView.Timestamps(0, 0),
                         MasterInfo.Zone.NONE,
+                        "",
                         group -> null,
                         group -> List.of(),
                         List.of()))

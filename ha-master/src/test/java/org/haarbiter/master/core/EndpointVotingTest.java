@@ -49,6 +49,7 @@ class EndpointVotingTest {
             List.of(),
             new MastersView.Timestamps(0, 0),
             new MasterInfo.Zone("db.example.", "", DnsView.Provider.NONE, List.of(), new TreeMap<>(), group -> null),
+            "",
             group -> null,
             group -> List.of(),
             List.of());

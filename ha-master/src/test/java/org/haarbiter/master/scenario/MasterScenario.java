@@ -981,6 +981,7 @@ final class MasterScenario {
                 new MastersView.Timestamps(0, 0),
                 new MasterInfo.Zone(
                         "db.example.", "", DnsView.Provider.NONE, List.of(), new TreeMap<>(), group -> null),
+                "",
                 group -> null,
                 group -> List.of(),
                 List.of());

@@ -52,7 +52,7 @@ class RouteFeedFormatTest {
         Path released = version.resolve("messages.txt");
         HostPort address = FreeEndpoint.at("127.0.0.1");
         SentinelSettings settings = new SentinelSettings(
-                "test", "m1", new TreeMap<>(Map.of("m1", address)), new Credentials("app", "secret"));
+                "test", "m1", new TreeMap<>(Map.of("m1", address)), new Credentials("app", "secret"), false);
         SentinelGroups groups = new SentinelGroups(1_000, Ticker.SYSTEM, (channel, message) -> {});
         try (SentinelServer server = new SentinelServer(settings, null, groups, () -> quorum)) {
             server.start();
@@ -61,7 +61,7 @@ class RouteFeedFormatTest {
                 BufferedReader input =
                         new BufferedReader(new InputStreamReader(socket.getInputStream(), StandardCharsets.UTF_8));
                 for (String line : Files.readAllLines(released)) {
-                    assertThatCode(() -> play(line, server.routes(), socket, input))
+                    assertThatCode(() -> play(line.replace("SELF", address.toString()), server.routes(), socket, input))
                             .as("'%s' fails. %s", line, ReleasedFormats.describe(released))
                             .doesNotThrowAnyException();
                 }
@@ -140,6 +140,6 @@ class RouteFeedFormatTest {
 
     private void apply(LogEntry entry, RouteFeed feed) {
         state = entry.applyTo(state, ++index);
-        feed.onApplied(state, true, ENDLESS_MILLIS);
+        feed.onApplied(state, true, group -> ENDLESS_MILLIS);
     }
 }

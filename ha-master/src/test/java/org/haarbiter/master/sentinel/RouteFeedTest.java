@@ -2,18 +2,24 @@ package org.haarbiter.master.sentinel;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.net.InetAddress;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
@@ -21,6 +27,8 @@ import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.master.core.state.audit.Detection;
+import org.haarbiter.master.core.state.dns.ServingMembers;
+import org.haarbiter.master.core.state.dns.TrafficClass;
 import org.haarbiter.master.core.state.policy.Policy;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -32,7 +40,10 @@ class RouteFeedTest {
 
     private final ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor();
     private volatile CompletableFuture<Void> quorum = CompletableFuture.completedFuture(null);
-    private final RouteFeed feed = new RouteFeed(thread, () -> quorum);
+    private final RouteFeed feed = new RouteFeed(
+            new SentinelSettings("test", "m1", new TreeMap<>(Map.of("m1", new HostPort("m1", 7601))), null, false),
+            thread,
+            () -> quorum);
     private ClusterState state = ClusterState.empty();
     private long index;
     private boolean leading = true;
@@ -55,8 +66,25 @@ class RouteFeedTest {
             String message;
             do {
                 message = messages.poll(TIMEOUT_SECONDS, TimeUnit.SECONDS);
-            } while ("quorum 1".equals(message));
+            } while (message != null && isSkipped(message, expected));
             assertThat(message).isEqualTo(expected);
+        }
+
+        /** Messages about the masters and the readers matter only to a test that expects one of that kind. */
+        private boolean isSkipped(String message, String expected) {
+            String kind = message.substring(0, message.indexOf(' ') + 1);
+            return (message.equals("quorum 1") && !expected.equals(message))
+                    || (kind.matches("master |readers ") && !expected.startsWith(kind));
+        }
+
+        @Override
+        public InetAddress address() {
+            return InetAddress.getLoopbackAddress();
+        }
+
+        @Override
+        public boolean usesTls() {
+            return true;
         }
 
         @Override
@@ -91,6 +119,60 @@ class RouteFeedTest {
         client.expect("unmanaged shop");
         quorum = new CompletableFuture<>();
         client.expect("quorum 0");
+    }
+
+    @Test
+    void announcesTheVotersFirstAndAfterEachChange() throws Exception {
+        Client client = new Client("shop");
+        client.expect("master test m1 1 m1 m1:7601");
+        client.expect("unmanaged shop");
+        feed.setVoters(new TreeMap<>(Map.of("m1", new HostPort("m1", 7601), "m2", new HostPort("::2", 7601))));
+        client.expect("master test m1 2 m1 m1:7601 m2 [::2]:7601");
+    }
+
+    @Test
+    void offersTheMembersOfTheDnsAnswers() throws Exception {
+        adopt("shop");
+        Client client = new Client("shop");
+        client.expect("readers shop 10.0.0.1:3306,10.0.0.2:3306 1 shop-ro 10.0.0.2:3306");
+        client.expect("route shop 1 promoting 10.0.0.1 3306 1");
+        setClass("orders", new TrafficClass(TrafficClass.Target.PRIMARY, new TreeSet<>(), TrafficClass.Fallback.NONE));
+        client.expect("readers shop 10.0.0.1:3306,10.0.0.2:3306 1 shop-ro 10.0.0.2:3306");
+        client.expect("route shop 1 promoting 10.0.0.1 3306 1");
+        setClass(
+                "reports",
+                new TrafficClass(
+                        TrafficClass.Target.MEMBERS, new TreeSet<>(List.of("db2")), TrafficClass.Fallback.ANY));
+        client.expect("readers shop 10.0.0.1:3306,10.0.0.2:3306 2 shop-ro 10.0.0.1:3306 reports 10.0.0.2:3306");
+        client.expect("route shop 1 promoting 10.0.0.1 3306 1");
+        ServingMembers serving = ServingMembers.ofAll(new TreeSet<>(List.of("db1")));
+        apply(new DnsEntries.ServingChanged(new TreeMap<>(Map.of("shop", serving)), 0), 0);
+        client.expect("readers shop 10.0.0.1:3306 2 shop-ro 10.0.0.1:3306 reports 10.0.0.1:3306");
+        client.expect("route shop 1 promoting 10.0.0.1 3306 1");
+        startSwitch(false, 0);
+        client.expect("readers shop  2 shop-ro  reports ");
+    }
+
+    @Test
+    void offersTheNearestReadersOnceTheClientsRegionIsKnown() throws Exception {
+        apply(adopted("shop", Policy.LOSSLESS, List.of("north", "north", "south")), 0);
+        Client client = new Client("shop");
+        String healthy = "readers shop 10.0.0.1:3306,10.0.0.2:3306,10.0.0.3:3306 1 shop-ro ";
+        client.expect(healthy + "10.0.0.2:3306,10.0.0.3:3306");
+        client.expect("route shop 1 promoting 10.0.0.1 3306 1");
+        AtomicReference<String> region = new AtomicReference<>("");
+        feed.setReadNames(new ReadNames(
+                ReadNames.DEFAULTS.planner(),
+                new TreeMap<>(Map.of("coast", List.of("west", "south", "north"))),
+                address -> Objects.requireNonNull(region.get())));
+        client.expect(healthy + "10.0.0.2:3306,10.0.0.3:3306");
+        client.expect("route shop 1 promoting 10.0.0.1 3306 1");
+        region.set("coast");
+        client.expect(healthy + "10.0.0.3:3306");
+    }
+
+    private void setClass(String name, TrafficClass rule) {
+        apply(new DnsEntries.TrafficClassSet("shop", name, rule, "ann", "test", 0), 0);
     }
 
     @Test
@@ -183,11 +265,16 @@ class RouteFeedTest {
     }
 
     static LogEntry adopted(String group, Policy policy) {
+        return adopted(group, policy, List.of("north", "north"));
+    }
+
+    private static LogEntry adopted(String group, Policy policy, List<String> sites) {
         TreeMap<String, Member> members = new TreeMap<>();
-        for (int i = 1; i <= 2; i++) {
+        for (int i = 1; i <= sites.size(); i++) {
             HostPort address = new HostPort("10.0.0." + i, 3306);
             members.put(
-                    "db" + i, new Member("db" + i, "north", address, "id" + i, true, MembershipStatus.IN_SYNC, null));
+                    "db" + i,
+                    new Member("db" + i, sites.get(i - 1), address, "id" + i, true, MembershipStatus.IN_SYNC, null));
         }
         var primary = new MemberEntries.GroupAdopted.InitialPrimary("db1", "1", 1, "", 0);
         return new MemberEntries.GroupAdopted(
@@ -209,6 +296,6 @@ class RouteFeedTest {
 
     private void apply(LogEntry entry, int graceMillis) {
         state = entry.applyTo(state, ++index);
-        feed.onApplied(state, leading, graceMillis);
+        feed.onApplied(state, leading, group -> graceMillis);
     }
 }

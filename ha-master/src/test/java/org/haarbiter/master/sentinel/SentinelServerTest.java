@@ -40,7 +40,8 @@ class SentinelServerTest {
         SentinelGroups groups = new SentinelGroups(1_000, Ticker.SYSTEM, (channel, message) -> {});
         TreeMap<String, HostPort> masters = new TreeMap<>();
         masters.put("m1", address);
-        server = new SentinelServer(new SentinelSettings("test", "m1", masters, null), null, groups, this::readIndex);
+        server = new SentinelServer(
+                new SentinelSettings("test", "m1", masters, null, false), null, groups, this::readIndex);
         server.start();
     }
 

@@ -146,7 +146,7 @@ class SentinelTlsIT {
     private SentinelServer start(TlsContext tls) throws IOException {
         tls.warmUp();
         SentinelServer server = new SentinelServer(
-                new SentinelSettings("test", "m1", new TreeMap<>(Map.of("m1", address)), LOGIN),
+                new SentinelSettings("test", "m1", new TreeMap<>(Map.of("m1", address)), LOGIN, true),
                 tls,
                 new SentinelGroups(1_000, Ticker.SYSTEM, (channel, message) -> {}),
                 () -> CompletableFuture.completedFuture(null));

@@ -326,6 +326,12 @@ public final class AuthoritativeServer implements AutoCloseable {
         return tcpLimits.connections();
     }
 
+    /** The region whose answers a query from this address gets; empty for the default answers. Any thread. */
+    public String regionOf(InetAddress client) {
+        byte[] address = client.getAddress();
+        return regions.name(catalog.regions().regionOf(Cidr.high(address), Cidr.low(address)));
+    }
+
     /** The error that prevented reloading the regions file, leaving the previous version in effect; empty if none. */
     public String regionsError() {
         return regionsFile == null ? "" : regionsFile.failure();

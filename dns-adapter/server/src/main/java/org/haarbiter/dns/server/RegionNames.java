@@ -29,6 +29,11 @@ final class RegionNames {
         return numbers.containsKey(name);
     }
 
+    /** The name of this region; empty for {@link #NONE}. */
+    String name(int number) {
+        return number == NONE ? "" : names.get(number);
+    }
+
     /** The number of an existing region. */
     int number(String name) {
         Integer number = numbers.get(name);

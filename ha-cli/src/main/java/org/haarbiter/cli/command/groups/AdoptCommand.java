@@ -1,6 +1,9 @@
 package org.haarbiter.cli.command.groups;
 
+import org.haarbiter.cli.CliException;
+import org.haarbiter.cli.client.AdminClient;
 import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.GroupView;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -21,6 +24,21 @@ public final class AdoptCommand extends TransitionCommand {
     @Override
     String planParameters() {
         return "&ignoreUnmanagedReplicas=" + ignoreUnmanagedReplicas;
+    }
+
+    @Override
+    void printAdvice(AdminClient client, String group) throws CliException {
+        if (hactl().isMachineOutput()) {
+            return;
+        }
+        String url = client.read(client.get("/v1/groups/" + AdminClient.urlEncode(group)), GroupView.class)
+                .jdbcUrl();
+        if (!url.isEmpty()) {
+            out().println("Java applications follow the primary of " + group + " with ha-client and this URL:");
+            out().println("  " + url);
+            out().println();
+            out().flush();
+        }
     }
 
     @Override

@@ -197,6 +197,9 @@ public final class GroupCommand extends ParentCommand {
                 out.println("Failover now:    about " + TablePrinter.duration(readiness.failoverMillis()));
             }
             printVirtualIps(out, view.members());
+            if (!view.jdbcUrl().isEmpty()) {
+                out.println("JDBC URL:        " + view.jdbcUrl());
+            }
             out.println();
             out.print(printer.table(
                     List.of(

@@ -94,6 +94,9 @@ abstract class TransitionCommand extends ArbiterCommand {
         return "";
     }
 
+    /** Prints what the operator should do before confirming the group's plan. */
+    void printAdvice(AdminClient client, String group) throws CliException {}
+
     @Override
     protected final int run(AdminClient client) throws CliException {
         checkWaitTimeout(waitTimeoutSeconds, 604_800);
@@ -135,6 +138,7 @@ abstract class TransitionCommand extends ArbiterCommand {
                 case "ready" -> {
                     ready.add(group);
                     printPlan(plan);
+                    printAdvice(client, group);
                 }
                 case "done" -> printMessage(plan, plan.view().message());
                 default -> rejections.add(group + ": " + plan.view().message());
