@@ -52,7 +52,7 @@ final class BorrowedConnection extends JdbcProxy {
         boolean usable = false;
         try {
             if (socket.router.tryBorrow(borrowed)) {
-                if (socket.settings.commitTable != null) {
+                if (socket.settings.commitTable != null && !socket.isForReads()) {
                     borrowed.tracker = new TransactionTracker(borrowed, CommitTable.of(socket, session));
                 }
                 usable = true;
@@ -152,7 +152,8 @@ final class BorrowedConnection extends JdbcProxy {
             if (closed.get()) {
                 throw e;
             }
-            if (DISCONNECTED.contains(e.getErrorCode()) || (READ_ONLY.contains(e.getErrorCode()) && isReadOnly(e))) {
+            if (DISCONNECTED.contains(e.getErrorCode())
+                    || (READ_ONLY.contains(e.getErrorCode()) && !socket.isForReads() && isReadOnly(e))) {
                 socket.abandon();
             }
             // The pools and drivers report a closed statement without such an SQLSTATE.
@@ -172,8 +173,9 @@ final class BorrowedConnection extends JdbcProxy {
 
     private SQLException lost(String sqlState, @Nullable SQLException cause) {
         return new SQLRecoverableException(
-                "The connection to " + socket.server + " is lost, or that server is no longer the primary of group "
-                        + socket.settings.group + ". Close it, and borrow another.",
+                "The connection to " + socket.server + " is lost, or that server is no longer "
+                        + (socket.isForReads() ? "a reader" : "the primary") + " of group " + socket.settings.group
+                        + ". Close it, and borrow another.",
                 sqlState,
                 cause);
     }

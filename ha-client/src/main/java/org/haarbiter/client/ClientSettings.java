@@ -52,9 +52,9 @@ final class ClientSettings {
         String label = name.host.split("\\.", 2)[0];
         group = read(
                 "haGroup",
-                label.endsWith("-rw") ? label.substring(0, label.length() - 3) : "",
+                label.endsWith("-rw") || label.endsWith("-ro") ? label.substring(0, label.length() - 3) : "",
                 "[A-Za-z0-9][\\w.-]{0,62}",
-                "the group's name, unless the URL's host begins with GROUP-rw");
+                "the group's name, unless the URL's host begins with GROUP-rw or GROUP-ro");
         password = own.get("haPassword");
         clusterPins = own.containsKey("haCluster") ? pins(own.get("haCluster")) : List.of();
         waitMillis = Integer.parseInt(read("haWaitMillis", DEFAULT_WAIT_MILLIS, "[1-9]\\d{2,5}", "100 to 999999"));

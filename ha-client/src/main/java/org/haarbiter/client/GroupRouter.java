@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.WeakHashMap;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Condition;
@@ -59,6 +60,9 @@ final class GroupRouter {
 
     /** The route that all sockets have been checked against; null if one has been opened without a route since. */
     private @Nullable PrimaryRoute enforced;
+
+    /** By the URL's host, the number of the reader that is next. */
+    private final Map<String, Integer> turns = new HashMap<>();
 
     private @Nullable Endpoint formerPrimary;
     private long replacedNanos;
@@ -115,10 +119,17 @@ final class GroupRouter {
 
     /**
      * Also closes a socket from the time without a route that reaches the primary through a proxy or a virtual IP, which
-     * looks like one to a replica. Its successor connects directly.
+     * looks like one to a replica. Its successor connects directly. A reader may finish its work on a server that is
+     * no longer offered, unless that server is lost.
      */
-    private static void closeIfReplaced(RoutedSocket socket, PrimaryRoute route) {
-        if (route.state == PrimaryRoute.State.SEALING
+    private void closeIfReplaced(RoutedSocket socket, PrimaryRoute route) {
+        List<Endpoint> readers = readers(route, socket.settings);
+        if (readers != null) {
+            if (readers.stream().noneMatch(socket::leadsTo)
+                    && route.reads.healthy.stream().noneMatch(socket::leadsTo)) {
+                socket.abandon();
+            }
+        } else if (route.state == PrimaryRoute.State.SEALING
                 || (route.state != PrimaryRoute.State.DRAINING && !socket.leadsTo(route.primary))) {
             socket.abandon();
         }
@@ -161,6 +172,25 @@ final class GroupRouter {
                 watcher.explainMissingQuorum(), "The masters manage no SQL group of this name, or disagree about it.");
     }
 
+    /**
+     * The servers that this route offers for a URL whose host is the read name or a traffic class; null if the host
+     * stands for the primary.
+     *
+     * @param route null for the newest route, even if no master vouches for it
+     */
+    @Nullable
+    List<Endpoint> readers(@Nullable PrimaryRoute route, ClientSettings settings) {
+        PrimaryRoute known = route != null ? route : locked(() -> newest);
+        return (known == null ? ReadRoutes.NONE : known.reads).serversFor(group, settings.name.host);
+    }
+
+    /** Takes these servers in turn. The first is random, so that processes with one connection are spread too. */
+    Endpoint nextReader(List<Endpoint> readers, ClientSettings settings) {
+        int turn = locked(() ->
+                turns.merge(settings.name.host, ThreadLocalRandom.current().nextInt(), (last, unused) -> last + 1));
+        return readers.get(Math.floorMod(turn, readers.size()));
+    }
+
     /** The primary of the newest route, unless it is known to be replaced. */
     @Nullable
     Endpoint lastPrimary() {
@@ -196,9 +226,11 @@ final class GroupRouter {
     }
 
     /** The error at the end of a wait that began at this {@link System#nanoTime}. */
-    SQLException noPrimary(@Nullable PrimaryRoute route, long startNanos, @Nullable Exception cause) {
+    SQLException noServer(
+            ClientSettings settings, @Nullable PrimaryRoute route, long startNanos, @Nullable Exception cause) {
         return new SQLTransientConnectionException(
-                "Group " + group + " has had no usable primary for "
+                "Group " + group + " has had no usable "
+                        + (readers(route, settings) == null ? "primary" : "server at " + settings.name.host) + " for "
                         + TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos) + " ms: "
                         + (route == null ? "no master reports one" : route) + ". Run 'hactl why " + group + "'.",
                 "08001",
@@ -264,10 +296,21 @@ final class GroupRouter {
         locked(() -> nestedBorrowers--);
     }
 
-    /** Counts a connection as work that a switchover waits for, unless it is lost or a switch has begun. */
+    /**
+     * Counts a connection as work that a switchover waits for, unless it is lost or a switch has begun. A reader's
+     * connection is not counted; it is closed if its server is no longer offered.
+     */
     boolean tryBorrow(BorrowedConnection connection) {
         return locked(() -> {
-            boolean admitted = !connection.socket.isClosed() && admitsBorrower(confirmedRoute());
+            PrimaryRoute route = confirmedRoute();
+            List<Endpoint> readers = readers(route, connection.socket.settings);
+            if (readers != null) {
+                if (route != null && readers.stream().noneMatch(connection.socket::leadsTo)) {
+                    connection.socket.abandon();
+                }
+                return !connection.socket.isClosed();
+            }
+            boolean admitted = !connection.socket.isClosed() && admitsBorrower(route);
             if (admitted) {
                 borrowed.put(connection, Thread.currentThread());
             }

@@ -26,6 +26,9 @@ import org.jspecify.annotations.Nullable;
  * <p>A switchover waits briefly for the borrowed connections, and {@link #getConnection()} waits for the switch. A
  * connection that is held across a switch fails with an SQLSTATE that begins with 08; close it, and borrow another.
  *
+ * <p>If the URL's host is the read name or a traffic class, a switchover and this class do not wait for each other, and
+ * only connections to the servers that the masters offer for that name are handed out.
+ *
  * <p>If the URL has {@code haCommitTable} and the connection is lost, {@link Connection#commit} returns only if the
  * transaction has committed. It throws SQLSTATE 40001 if no part of it has, and 08007 if that is unknown.
  */
@@ -139,12 +142,12 @@ public final class HaDataSource implements DataSource, AutoCloseable {
         boolean pauses = attempt > DISCARDS_WITHOUT_PAUSE;
         while (true) {
             PrimaryRoute route = router.current();
-            if (!pauses && router.admitsBorrower(route)) {
+            if (!pauses && (router.readers(route, known.settings) != null || router.admitsBorrower(route))) {
                 return route;
             }
             long leftNanos = nanosLeft(known, startNanos);
             if (leftNanos <= 0) {
-                throw router.noPrimary(route, startNanos, null);
+                throw router.noServer(known.settings, route, startNanos, null);
             }
             // A route can also expire without a message.
             router.pause(route, Math.min(leftNanos, RETRY_NANOS));

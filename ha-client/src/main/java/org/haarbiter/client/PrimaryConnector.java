@@ -11,7 +11,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Opens one socket for a driver: to the group's primary, or to the server of a statement that it cancels. */
+/** Opens one socket for a driver: to the group's primary, to a reader, or to cancel a statement. */
 final class PrimaryConnector {
     /** Applies the driver's socket options, and connects the socket to its address. */
     interface Dialer {
@@ -52,11 +52,12 @@ final class PrimaryConnector {
     static boolean isCalledBy(Class<?> type, String method) {
         // The type may inherit the method.
         return StackWalker.getInstance(StackWalker.Option.RETAIN_CLASS_REFERENCE)
-                .walk(frames -> frames.anyMatch(frame -> frame.getDeclaringClass().isAssignableFrom(type)
-                        && frame.getMethodName().equals(method)));
+                .walk(frames ->
+                        frames.anyMatch(frame -> frame.getDeclaringClass().isAssignableFrom(type)
+                                && frame.getMethodName().equals(method)));
     }
 
-    /** Waits until the group has a writable primary, and connects to it. Without a route, uses the URL's host. */
+    /** Waits for a writable primary, or a reader, and connects to it. Without a route, uses the URL's host. */
     RoutedSocket openSession() throws SQLException {
         MasterWatcher watcher = MasterWatcher.acquire(settings);
         try {
@@ -78,8 +79,10 @@ final class PrimaryConnector {
             PrimaryRoute route = router.current();
             // Half of a short timeout is left for the URL's host.
             boolean early = System.nanoTime() - startNanos < (deadline - startNanos) / 2;
-            if (route == null ? !(early && router.awaitsFirstRoute()) : router.admitsSocket(route)) {
-                Endpoint server = route == null ? serverWithoutRoute(router) : route.primary;
+            Endpoint server = route != null
+                    ? serverOf(router, route)
+                    : early && router.awaitsFirstRoute() ? null : serverWithoutRoute(router);
+            if (server != null) {
                 try {
                     return open(router, server, route);
                 } catch (IOException e) {
@@ -91,7 +94,7 @@ final class PrimaryConnector {
             }
             long now = System.nanoTime();
             if (now - deadline >= 0) {
-                throw router.noPrimary(route, startNanos, failure);
+                throw router.noServer(settings, route, startNanos, failure);
             }
             // A new route ends the pause. Without one, it prolongs an outage by at most 5%.
             long waitedNanos = Math.min(now - startNanos, route == null ? Long.MAX_VALUE : now - route.receivedNanos);
@@ -100,12 +103,24 @@ final class PrimaryConnector {
         }
     }
 
+    /** Null if the connection must wait for another route. */
+    private @Nullable Endpoint serverOf(GroupRouter router, PrimaryRoute route) {
+        List<Endpoint> readers = router.readers(route, settings);
+        if (readers == null) {
+            return router.admitsSocket(route) ? route.primary : null;
+        }
+        return readers.isEmpty() ? null : router.nextReader(readers, settings);
+    }
+
     /**
      * The last known primary may have become a replica, which a socket cannot tell. So it is used only if the URL's host
      * is certainly worse: unknown, as when the masters are its DNS servers, or cached from before the last switch.
      */
     private Endpoint serverWithoutRoute(GroupRouter router) throws SQLException {
-        Endpoint last = router.lastPrimary();
+        List<Endpoint> readers = router.readers(null, settings);
+        Endpoint last = readers == null
+                ? router.lastPrimary()
+                : readers.isEmpty() ? null : router.nextReader(readers, settings);
         InetSocketAddress named = settings.name.resolve();
         if (last == null && named.isUnresolved()) {
             throw withoutRoute(router, "is unknown", new UnknownHostException(settings.name.host));

@@ -13,7 +13,9 @@ final class ReadRoutes {
     /** The master has offered nothing. */
     static final ReadRoutes NONE = new ReadRoutes(List.of(), List.of(), Map.of());
 
-    private final List<Endpoint> healthy;
+    /** The servers that are not lost, and do not lag too far. */
+    final List<Endpoint> healthy;
+
     private final List<Endpoint> readers;
 
     /** By name in lower case, relative to the DNS zone. It includes the read name. */
@@ -49,28 +51,21 @@ final class ReadRoutes {
         return List.copyOf(servers);
     }
 
-    /** True if the host begins with the group's default read name, which needs no master to be recognized. */
-    static boolean isReadName(String group, String host) {
-        return beginsWith(host, group + "-ro");
-    }
-
     private static boolean beginsWith(String host, String name) {
         return (host + ".").regionMatches(true, 0, name + ".", 0, name.length() + 1);
     }
 
-    /** The servers for a URL's host, of which there may be none; null if the host stands for the primary. */
+    /**
+     * The servers for a URL's host, of which there may be none; null if the host stands for the primary. The default
+     * read name is recognized whatever names the masters have.
+     */
     @Nullable
     List<Endpoint> serversFor(String group, String host) {
         String longest = "";
         for (String name : byName.keySet()) {
             longest = name.length() > longest.length() && beginsWith(host, name) ? name : longest;
         }
-        return byName.getOrDefault(longest, isReadName(group, host) ? readers : null);
-    }
-
-    /** False if the server is lost, lags too far, or has left the group. */
-    boolean isHealthy(Endpoint server) {
-        return healthy.contains(server);
+        return byName.getOrDefault(longest, beginsWith(host, group + "-ro") ? readers : null);
     }
 
     @Override

@@ -155,7 +155,7 @@ final class RouteSelector {
                 && !master.isConfirmedAfter(report.behindSinceNanos + LAG_NANOS);
     }
 
-    /** Without authentication, the first response may be a foreign master's, so the first route waits for the others. */
+    /** Without authentication, the first response may be a foreign master's, so it waits for the others. */
     private long awaitedVotes(long nowNanos) {
         return decided
                 ? 0

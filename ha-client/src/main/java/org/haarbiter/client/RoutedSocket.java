@@ -134,6 +134,11 @@ final class RoutedSocket extends Socket {
         return configuration.get() == driverConfiguration;
     }
 
+    /** True if the URL's host is the read name or a traffic class, whose server may be read-only. */
+    boolean isForReads() {
+        return router.readers(null, settings) != null;
+    }
+
     boolean leadsTo(Endpoint other) {
         return server.equals(other) || new Endpoint(host(), address.getPort()).equals(other);
     }

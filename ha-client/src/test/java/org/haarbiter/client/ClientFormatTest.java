@@ -68,6 +68,20 @@ class ClientFormatTest {
         }
     }
 
+    @Test
+    void waitsOnceForAllGroupsWithoutAQuorum() throws Exception {
+        try (Session session = new Session(false)) {
+            session.play("client ARBITER WATCH shop");
+            session.play("master quorum 0");
+            session.play("sees nothing");
+            long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(TIMEOUT_MILLIS);
+            while (session.router.awaitsFirstRoute() && System.nanoTime() - deadline < 0) {
+                session.router.pause(null, TimeUnit.MILLISECONDS.toNanos(50));
+            }
+            assertThat(session.watcher.router("cart").awaitsFirstRoute()).isFalse();
+        }
+    }
+
     @ParameterizedTest
     @MethodSource("versions")
     void acceptsReleasedUrl(Path version) {
@@ -95,6 +109,7 @@ class ClientFormatTest {
         private final MasterWatcher watcher;
         private final GroupRouter router;
         private final Socket socket;
+        private final String address;
         private final BufferedReader input;
         private final List<String> received = new ArrayList<>();
         private String lastQuorum = "";
@@ -105,9 +120,9 @@ class ClientFormatTest {
             String host = "127.46.0." + HOSTS.incrementAndGet();
             try (ServerSocket listener = new ServerSocket(0, 1, InetAddress.getByName(host))) {
                 listener.setSoTimeout(TIMEOUT_MILLIS);
+                address = host + ":" + listener.getLocalPort();
                 watcher = MasterWatcher.acquire(
-                        ClientSettingsTest.parse("jdbc:mysql://shop-rw/shop?haPassword=secret&haMasters=" + host + ":"
-                                + listener.getLocalPort()));
+                        ClientSettingsTest.parse("jdbc:mysql://shop-rw/shop?haPassword=secret&haMasters=" + address));
                 router = watcher.router("shop");
                 socket = listener.accept();
             }
@@ -116,14 +131,17 @@ class ClientFormatTest {
             input = new BufferedReader(new InputStreamReader(socket.getInputStream(), StandardCharsets.UTF_8));
         }
 
-        void play(String line) throws IOException {
+        void play(String line) throws Exception {
             String rest = line.substring(line.indexOf(' ') + 1);
             if (line.startsWith("master ")) {
-                send(rest);
+                send(rest.replace("SELF", address));
             } else if (line.startsWith("client ")) {
                 while (!received.remove(rest)) {
                     receive();
                 }
+            } else if (line.startsWith("reads ")) {
+                ClientSettings reader = ClientSettingsTest.parse("jdbc:mysql://shop-ro.db/shop?haMasters=" + address);
+                assertThat(router.readers(null, reader)).hasToString(rest);
             } else if (line.startsWith("sees ")) {
                 long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(TIMEOUT_MILLIS);
                 String route;

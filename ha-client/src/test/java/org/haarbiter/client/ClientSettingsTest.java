@@ -46,6 +46,7 @@ class ClientSettingsTest {
                 "a-rw/d?haMasters=m&hacommittable=a.b  | hacommittable is unknown",
                 "a-rw/d?haMasters=m:99999              | got 'm:99999'",
                 "10.0.1.5/d?haMasters=m                | haGroup must be the group's name",
+                "a-rw/d?haMasters=m&haCluster=a.secret | haCluster must be 40 hexadecimal digits",
                 "a-rw/d?haMaster=m                     | haMaster is unknown",
                 "a-rw/d?haMasters=m&haWaitMillis=5s    | haWaitMillis must be 100 to 999999, got '5s'",
                 "a-rw/d?haMasters=m&haCommitTable=t    | must be DATABASE.TABLE, got 't'",
