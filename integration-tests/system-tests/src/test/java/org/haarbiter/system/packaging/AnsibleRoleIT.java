@@ -42,11 +42,12 @@ class AnsibleRoleIT {
         }
         try (ProductionHosts started = new ProductionHosts(workDir)) {
             fleet = started;
-            fleet.startApplication();
+            fleet.startApplication("");
             assertThat(changedHosts()).containsExactlyInAnyOrderElementsOf(ProductionHosts.ALL);
             fleet.configurePrometheus(credential("prometheus.token"), credential("ca.crt"));
             fleet.run(ProductionHosts.MONITOR, "systemctl restart prometheus prometheus-alertmanager");
             fleet.assertInProduction(credential("alice.token").strip());
+            fleet.hosts.await("m-1", "hactl status | grep PLAINTEXT_CLIENTS");
             assertThat(fleet.run("m-1", "hactl token list").lines())
                     .as("the header, and no token")
                     .hasSize(1);

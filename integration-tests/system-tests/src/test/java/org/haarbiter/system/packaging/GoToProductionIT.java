@@ -26,6 +26,7 @@ import org.junit.jupiter.api.Test;
 class GoToProductionIT {
     private static final int MAX_COMMANDS = 8;
     private static final Pattern JOIN = Pattern.compile("(ha-\\w+ join \\S+ --token) (\\S+)");
+    private static final Pattern TOKEN_PIN = Pattern.compile("--token \\w+\\.\\w+\\.(\\w+)");
     private static final Pattern USER_TOKEN = Pattern.compile("(?m)^[0-9a-f]{64}");
     private static final String INSTALL = "apt-get install -y /srv/ha-arbiter-*.deb";
 
@@ -64,7 +65,7 @@ class GoToProductionIT {
         WorkDirectories.delete(workDir);
     }
 
-    /** Only the word TOKEN is replaced, by what an earlier step has printed for that command. */
+    /** Only the words TOKEN and PIN are replaced, by what an earlier step has printed. */
     private void followPage() throws Exception {
         List<DebianHosts.Step> steps = DebianHosts.Step.of(ProductionHosts.PAGE);
         assertThat(steps).hasSizeLessThanOrEqualTo(MAX_COMMANDS);
@@ -72,6 +73,7 @@ class GoToProductionIT {
             copyPackages(host);
         }
         StringBuilder printed = new StringBuilder();
+        String pin = "";
         for (DebianHosts.Step step : steps) {
             String command = step.command();
             for (Matcher join = JOIN.matcher(printed); join.find(); ) {
@@ -85,7 +87,13 @@ class GoToProductionIT {
                         userToken(printed, 1), fleet.run("m-1", "cat /var/lib/ha-arbiter/master/tls/ca.crt"));
             }
             if (command.startsWith("hactl adopt")) {
-                fleet.startApplication();
+                pin = TOKEN_PIN
+                        .matcher(printed)
+                        .results()
+                        .findFirst()
+                        .orElseThrow()
+                        .group(1);
+                fleet.startApplication(pin);
             }
             for (String host : hosts) {
                 CommandOutput result =
@@ -95,6 +103,8 @@ class GoToProductionIT {
             }
         }
         fleet.assertInProduction(userToken(printed, 0));
+        assertThat(printed).as("the plan of the adoption").contains("&haCluster=" + pin);
+        assertThat(fleet.run("m-1", "hactl status")).doesNotContain("PLAINTEXT_CLIENTS");
         assertThat(fleet.pages()).isEmpty();
     }
 

@@ -75,12 +75,17 @@ final class ProductionHosts implements AutoCloseable {
         return hosts.host(host).runChecked(script);
     }
 
-    /** Starts the application with the page's URL, and waits until it writes. */
-    void startApplication() throws IOException {
-        Matcher url = Pattern.compile("jdbc:ha:\\S+")
+    /**
+     * Starts the application with the page's URL, and waits until it writes.
+     *
+     * @param pin replaces the word PIN; empty to omit {@code haCluster}, before the masters exist
+     */
+    void startApplication(String pin) throws IOException {
+        Matcher url = Pattern.compile("jdbc:mysql:\\S+&haCluster=PIN")
                 .matcher(Files.readString(Checkout.root().resolve("docs/" + PAGE)));
         assertThat(url.find()).isTrue();
-        clients.add(hosts.startClient(ProductionClientMain.class, url.group(), writes, workDir.resolve("client.log")));
+        String completed = url.group().replace("&haCluster=PIN", pin.isEmpty() ? "" : "&haCluster=" + pin);
+        clients.add(hosts.startClient(ProductionClientMain.class, completed, writes, workDir.resolve("client.log")));
         TutorialHosts.awaitWrites(writes);
     }
 
