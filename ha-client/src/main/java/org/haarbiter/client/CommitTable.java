@@ -127,7 +127,9 @@ final class CommitTable {
             execute(connection, upsert(sequence, 0, "seq = " + sequence));
             return true;
         } catch (SQLException e) {
-            if (!CANNOT_MARK.contains(e.getErrorCode())) {
+            // After setReadOnly(true), Connector/J itself rejects the statement, although a procedure can still write.
+            boolean rejectedByDriver = "S1009".equals(e.getSQLState()) && connection.isReadOnly();
+            if (!rejectedByDriver && !CANNOT_MARK.contains(e.getErrorCode())) {
                 throw e;
             }
             return false;
