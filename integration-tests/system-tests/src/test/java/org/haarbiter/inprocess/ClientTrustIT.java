@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.DriverManager;
+import java.time.Clock;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -19,7 +20,9 @@ import org.haarbiter.common.tls.IdentityRules;
 import org.haarbiter.common.tls.Pem;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.common.tls.TlsSettings;
+import org.haarbiter.master.pki.CertificateAuthority;
 import org.haarbiter.master.sentinel.ClusterTrust;
 import org.haarbiter.master.sentinel.SentinelGroups;
 import org.haarbiter.master.sentinel.SentinelServer;
@@ -69,6 +72,26 @@ class ClientTrustIT {
         assertThat(connect(CLUSTER, ca.issue("rsa", "RSA", MASTER), pin)).contains(ACCEPTED);
         requiresTls = true;
         assertThat(connect(CLUSTER, master, pin)).contains(ACCEPTED);
+    }
+
+    @Test
+    void acceptsAMasterOfTheBuiltInCaButNotItsAgents() throws Exception {
+        TlsDirectory files = new TlsDirectory(Files.createDirectory(directory.resolve("tls")));
+        CertificateAuthority builtIn = new CertificateAuthority(files, CLUSTER, Clock.systemUTC());
+        builtIn.createRoot();
+        builtIn.renewLocalCertificates("m1", List.of("10.0.1.11"));
+        TlsSettings settings = files.settings(CLUSTER, null);
+        assertThat(pinsOf(settings)).containsExactly(builtIn.pin());
+        assertThat(connect(CLUSTER, settings, builtIn.pin())).contains(ACCEPTED);
+
+        files.write(
+                files.certificate(),
+                Pem.encode(builtIn.issueAgent(
+                        "shop",
+                        "db1",
+                        List.of("10.0.1.11"),
+                        files.keyPair(files.key()).getPublic())));
+        assertThat(connect(CLUSTER, settings, builtIn.pin())).contains(WRONG_ROLE);
     }
 
     @Test
