@@ -203,6 +203,12 @@ final class GroupRouter {
         return locked(() -> System.nanoTime() - replacedNanos < STALE_NAME_NANOS ? formerPrimary : null);
     }
 
+    /** True if the masters have named this address as a member's, so that it does not follow a switch. */
+    boolean isMemberAddress(Endpoint address) {
+        return locked(
+                () -> address.equals(formerPrimary) || (newest != null && newest.reads.healthy.contains(address)));
+    }
+
     /** False if that is unknown. */
     boolean isLossless() {
         return locked(() -> newest != null && newest.lossless);

@@ -10,10 +10,13 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.sql.SQLException;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -33,6 +36,12 @@ final class MasterLink implements Runnable {
     /** The longest names then fit the port's limit of 2 KB for a command. */
     private static final int GROUPS_PER_COMMAND = 25;
 
+    /** A master answers them one at a time, and disconnects a client that has 128 commands pending. */
+    private static final int MAX_PENDING_WATCHES = 16;
+
+    /** A peer that sends single bytes would otherwise keep this link from a master that has its address again. */
+    private static final long PROGRESS_NANOS = TimeUnit.SECONDS.toNanos(20);
+
     private static final int MAX_LINE_BYTES = 1_024;
 
     /**
@@ -51,6 +60,15 @@ final class MasterLink implements Runnable {
 
     /** Null until the master has been sent the password. Guarded by this. */
     private @Nullable Socket ready;
+
+    /** The groups that have not been requested on this connection yet. Guarded by this. */
+    private final Deque<String> unrequested = new ArrayDeque<>();
+
+    /** The last group of each request that has no response yet. Guarded by this. */
+    private final List<String> pendingWatches = new ArrayList<>();
+
+    /** When the connection was opened, or last had a quorum message. */
+    private volatile long progressNanos;
 
     private volatile boolean stopped;
     private volatile boolean connecting;
@@ -91,6 +109,8 @@ final class MasterLink implements Runnable {
                 socket.setTcpNoDelay(true);
                 socket.connect(master.resolve(), TIMEOUT_MILLIS);
                 connecting = true;
+                progressNanos = System.nanoTime();
+                closeWhenStalled(socket);
                 listen(status.authenticated ? ClusterVerifier.handshake(socket, master) : socket);
             } catch (IOException | GeneralSecurityException | IllegalArgumentException e) {
                 failure = "Cannot watch the master " + master + ": " + e.getMessage()
@@ -106,11 +126,27 @@ final class MasterLink implements Runnable {
             }
             synchronized (this) {
                 ready = null;
+                unrequested.clear();
+                pendingWatches.clear();
             }
             watcher.onDisconnected(this, failure);
             // At random, so that a restarted master does not get all its clients at once.
             LockSupport.parkNanos(
                     TimeUnit.MILLISECONDS.toNanos(ThreadLocalRandom.current().nextInt(200, 2_000)));
+        }
+    }
+
+    private void closeWhenStalled(Socket socket) {
+        long leftNanos = progressNanos + PROGRESS_NANOS - System.nanoTime();
+        if (leftNanos > 0 && !socket.isClosed()) {
+            CompletableFuture.delayedExecutor(leftNanos, TimeUnit.NANOSECONDS, Runnable::run)
+                    .execute(() -> closeWhenStalled(socket));
+            return;
+        }
+        try {
+            socket.close();
+        } catch (IOException e) {
+            LOG.log(Level.DEBUG, "Cannot close the connection to the master " + master, e);
         }
     }
 
@@ -138,6 +174,7 @@ final class MasterLink implements Runnable {
             if (kind.equals("master") && message.size() >= 4) {
                 watcher.onIdentity(this, identity(message));
             } else if (kind.equals("quorum")) {
+                progressNanos = System.nanoTime();
                 if (!status.isConnected()) {
                     String address = socket.getRemoteSocketAddress().toString().replaceFirst(".*/", "");
                     watcher.onIdentity(this, new MasterStatus.Identity("", address, Map.of()));
@@ -152,6 +189,9 @@ final class MasterLink implements Runnable {
                 reads = ReadRoutes.parse(message);
             } else if (kind.equals("route") && message.size() >= 7) {
                 onRoute(message, readsGroup.equals(message.get(1)) ? reads : ReadRoutes.NONE);
+            }
+            if (kind.equals("route") || kind.equals("unmanaged")) {
+                onAnswered(message.get(1));
             }
         }
     }
@@ -211,11 +251,25 @@ final class MasterLink implements Runnable {
     }
 
     /** Requests the routes of these groups, now and after each change. */
-    void watch(List<String> groups) {
-        for (int from = 0; from < groups.size(); from += GROUPS_PER_COMMAND) {
+    synchronized void watch(List<String> groups) {
+        if (ready == null) {
+            // The next connection requests all groups.
+            return;
+        }
+        unrequested.addAll(groups);
+        while (!unrequested.isEmpty() && pendingWatches.size() < MAX_PENDING_WATCHES) {
             List<String> command = new ArrayList<>(List.of("ARBITER", "WATCH"));
-            command.addAll(groups.subList(from, Math.min(groups.size(), from + GROUPS_PER_COMMAND)));
+            for (int i = 0; i < GROUPS_PER_COMMAND && !unrequested.isEmpty(); i++) {
+                command.add(unrequested.remove());
+            }
+            pendingWatches.add(command.get(command.size() - 1));
             send(command);
+        }
+    }
+
+    private synchronized void onAnswered(String group) {
+        if (pendingWatches.remove(group)) {
+            watch(List.of());
         }
     }
 

@@ -15,6 +15,8 @@ final class MasterStatus {
     /** How long a first decision waits for an address that has neither responded nor failed. */
     private static final long STARTING_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
+    private static final long DISTRUST_NANOS = TimeUnit.MINUTES.toNanos(10);
+
     /** A master's description of itself. Immutable. */
     static final class Identity {
         /** Empty if the master has not named it. */
@@ -44,12 +46,14 @@ final class MasterStatus {
     private volatile boolean hadQuorum;
     private volatile long confirmedNanos;
     private volatile boolean member;
+    private volatile long distrustedUntilNanos;
     private volatile @Nullable String failure;
 
     MasterStatus(Endpoint address, boolean authenticated, long nowNanos) {
         this.address = address;
         this.authenticated = authenticated;
         this.createdNanos = nowNanos;
+        this.distrustedUntilNanos = nowNanos;
     }
 
     void onIdentity(Identity stated) {
@@ -110,6 +114,16 @@ final class MasterStatus {
     /** True if the master has been part of a quorum after this time. */
     boolean isConfirmedAfter(long nanos) {
         return hadQuorum && confirmedNanos - nanos > 0;
+    }
+
+    /** Records that no other master has repeated a change from this address. Any thread. */
+    void distrust(long nowNanos) {
+        distrustedUntilNanos = nowNanos + DISTRUST_NANOS;
+    }
+
+    /** True if the changes from this address need a majority. */
+    boolean isDistrusted(long nowNanos) {
+        return nowNanos - distrustedUntilNanos < 0;
     }
 
     /** True if {@link MasterDirectory} counts the master among those of the application's cluster. */

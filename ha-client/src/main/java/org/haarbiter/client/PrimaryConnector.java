@@ -113,8 +113,9 @@ final class PrimaryConnector {
     }
 
     /**
-     * The last known primary may have become a replica, which a socket cannot tell. So it is used only if the URL's host
-     * is certainly worse: unknown, as when the masters are its DNS servers, or cached from before the last switch.
+     * The last known primary may have become a replica, which a socket cannot tell. So it is used only if the URL's
+     * host is certainly worse: unknown, as when the masters are its DNS servers, one member's address, or cached from
+     * before the last switch.
      */
     private Endpoint serverWithoutRoute(GroupRouter router) throws SQLException {
         List<Endpoint> readers = router.readers(null, settings);
@@ -126,7 +127,10 @@ final class PrimaryConnector {
             throw withoutRoute(router, "is unknown", new UnknownHostException(settings.name.host));
         }
         Endpoint former = router.recentlyReplacedPrimary();
-        return last != null && (named.isUnresolved() || (former != null && named.equals(former.resolve())))
+        return last != null
+                        && (named.isUnresolved()
+                                || router.isMemberAddress(settings.name)
+                                || (former != null && named.equals(former.resolve())))
                 ? last
                 : settings.name;
     }

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A switch must not wait for a majority, because the leader announces it first. So a master that has reported the
  * selected route may replace it with a later one. The other masters support that change until they have had the time to
- * repeat it.
+ * repeat it. If they do not, that master loses this right for a while, or an impostor could use it again and again.
  */
 final class RouteSelector {
     private static final System.Logger LOG = System.getLogger(RouteSelector.class.getName());
@@ -67,6 +67,9 @@ final class RouteSelector {
     private @Nullable PrimaryRoute selected;
     private long selectedNanos;
 
+    /** The master that has replaced the previous route on its own; null if a vote has. */
+    private @Nullable MasterStatus announcer;
+
     /**
      * Starts without reports.
      *
@@ -83,12 +86,14 @@ final class RouteSelector {
         if (previous == null) {
             reports.put(master, new Report(route, nowNanos, Standing.NEW, selectedNanos));
         } else if (!Objects.equals(previous.route, route)) {
-            Standing standing = isBefore(route, previous.route) ? Standing.OUT_OF_STEP : previous.standing;
+            Standing standing = isBefore(route, previous.route) || master.isDistrusted(nowNanos)
+                    ? Standing.OUT_OF_STEP
+                    : previous.standing;
             Report report = new Report(route, nowNanos, standing, nowNanos);
             reports.put(master, report);
             report.committed = standing == Standing.IN_STEP && master.hadQuorum() && master.isMember();
             if (report.committed && (agrees(previous) || isBefore(selected, route))) {
-                select(route, nowNanos);
+                select(route, master, nowNanos);
             }
         }
         reconsider(nowNanos);
@@ -183,7 +188,7 @@ final class RouteSelector {
                             + ". That replaces the earlier report that " + describe(selected)
                             + ", which fewer masters with a quorum support.");
         }
-        select(route, nowNanos);
+        select(route, null, nowNanos);
         for (Report report : reports.values()) {
             if (agrees(report)) {
                 report.standing = Standing.IN_STEP;
@@ -193,7 +198,26 @@ final class RouteSelector {
         }
     }
 
-    private void select(@Nullable PrimaryRoute route, long nowNanos) {
+    /** True if the route is what the other masters have reported all along, and none has repeated the selected one. */
+    private boolean undoesAnnouncement(@Nullable PrimaryRoute route, long nowNanos) {
+        boolean kept = false;
+        for (Map.Entry<MasterStatus, Report> entry : reports.entrySet()) {
+            Report report = entry.getValue();
+            if (!entry.getKey().equals(announcer) && votes(entry.getKey(), report, nowNanos)) {
+                if (agrees(report)) {
+                    return false;
+                }
+                kept |= Objects.equals(report.route, route) && report.receivedNanos - selectedNanos <= 0;
+            }
+        }
+        return kept;
+    }
+
+    private void select(@Nullable PrimaryRoute route, @Nullable MasterStatus by, long nowNanos) {
+        if (announcer != null && undoesAnnouncement(route, nowNanos)) {
+            announcer.distrust(nowNanos);
+        }
+        announcer = by;
         for (Report report : reports.values()) {
             if (agrees(report)) {
                 report.behindSinceNanos = nowNanos;

@@ -69,6 +69,36 @@ class ClientFormatTest {
     }
 
     @Test
+    void requestsManyGroupsWithoutFloodingASlowMaster() throws Exception {
+        try (Session session = new Session(false)) {
+            session.play("client ARBITER WATCH shop");
+            for (int i = 0; i < 1_000; i++) {
+                GroupRouter unused = session.watcher.router("g" + i);
+            }
+            session.play("master quorum 0");
+            session.play("sees nothing");
+            assertThat(session.received).hasSizeLessThan(20);
+            session.play("master unmanaged shop");
+            session.play("sees nothing");
+            assertThat(session.received).anyMatch(command -> command.startsWith("ARBITER WATCH g15 g16 "));
+        }
+    }
+
+    @Test
+    void tellsAMembersAddressFromAProxys() throws Exception {
+        try (Session session = new Session(false)) {
+            session.play("master quorum 1");
+            session.play("master readers shop 10.0.0.1:3306,10.0.0.3:3306 0");
+            session.play("master route shop 3 steady 10.0.0.3 3306 0");
+            session.play("sees 10.0.0.3:3306 is steady at epoch 3");
+            assertThat(session.router.isMemberAddress(new Endpoint("10.0.0.1", 3306)))
+                    .isTrue();
+            assertThat(session.router.isMemberAddress(new Endpoint("10.0.0.1", 6033)))
+                    .isFalse();
+        }
+    }
+
+    @Test
     void waitsOnceForAllGroupsWithoutAQuorum() throws Exception {
         try (Session session = new Session(false)) {
             session.play("client ARBITER WATCH shop");

@@ -164,6 +164,21 @@ class RouteSelectorTest {
         assertThat(warnings).first().asString().contains("[m1, m2]", "db1", "evil");
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"1 steady evil", "500 steady evil"})
+    void impostorCannotKeepTheRouteByRepeatingTheRealOne(String forged) {
+        List<MasterStatus> all = agreeOn("1 steady db1", "m1", "m2", "m3");
+        for (int second = 0; second < 20; second++) {
+            report(all.get(2), "1 steady db1");
+            report(all.get(2), forged);
+            pass(1, all);
+            if (second > 0) {
+                assertCurrent("1 steady db1");
+            }
+        }
+        assertThat(warnings).isNotEmpty();
+    }
+
     @Test
     void recoversFromAWrongRouteWhenTheMajorityAppears() {
         MasterStatus foreign = agreeOn("500 steady evil", "m3").get(0);
