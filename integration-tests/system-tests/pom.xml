@@ -26,6 +26,23 @@
       <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-jdbc</artifactId><version>3.5.16</version><scope>test</scope>
       <exclusions><exclusion><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-logging</artifactId></exclusion></exclusions>
     </dependency>
+    <!-- Libraries that applications use with ha-client; connect-application.md lists their versions. -->
+    <dependency><groupId>com.alibaba</groupId><artifactId>druid</artifactId><version>1.2.27</version><scope>test</scope></dependency>
+    <dependency><groupId>org.apache.tomcat</groupId><artifactId>tomcat-jdbc</artifactId><version>10.1.55</version><scope>test</scope></dependency>
+    <dependency>
+      <groupId>org.apache.commons</groupId><artifactId>commons-dbcp2</artifactId><version>2.13.0</version><scope>test</scope>
+      <!-- Spring brings its own implementation. -->
+      <exclusions><exclusion><groupId>commons-logging</groupId><artifactId>commons-logging</artifactId></exclusion></exclusions>
+    </dependency>
+    <dependency><groupId>org.flywaydb</groupId><artifactId>flyway-mysql</artifactId><version>11.7.2</version><scope>test</scope></dependency>
+    <dependency>
+      <groupId>org.liquibase</groupId><artifactId>liquibase-core</artifactId><version>4.31.1</version><scope>test</scope>
+      <!-- Its version is banned, and the member service brings a newer one. -->
+      <exclusions><exclusion><groupId>org.apache.commons</groupId><artifactId>commons-lang3</artifactId></exclusion></exclusions>
+    </dependency>
+    <dependency><groupId>org.jooq</groupId><artifactId>jooq</artifactId><version>3.19.35</version><scope>test</scope></dependency>
+    <dependency><groupId>org.mybatis</groupId><artifactId>mybatis</artifactId><version>3.5.19</version><scope>test</scope></dependency>
+    <dependency><groupId>org.hibernate.orm</groupId><artifactId>hibernate-core</artifactId><version>6.6.53.Final</version><scope>test</scope></dependency>
     <dependency><groupId>org.redisson</groupId><artifactId>redisson</artifactId><scope>test</scope></dependency>
     <!-- A browser for the console. -->
     <dependency><groupId>org.seleniumhq.selenium</groupId><artifactId>selenium-chrome-driver</artifactId><version>4.53.0</version><scope>test</scope></dependency>
