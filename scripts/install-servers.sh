@@ -19,7 +19,7 @@
 # - middleware is ZooKeeper, Kafka, gRPC and Dubbo, also from Maven Central.
 # - ioredis (clients) from the npm registry, using the installed Node.js or Debian's.
 # - mysql-8 is MySQL 8.0 and 8.4 (or HA_MYSQLD_80 and HA_MYSQLD_84), from conda-forge. It needs micromamba; without it,
-#   the tests of these versions are listed as skipped.
+#   the tests of these versions are listed as skipped. The same holds for java-11 (or HA_JAVA_11), which runs ha-client.
 #
 # These are ordinary Debian packages. Their services are not started, but Debian enables them for the next boot. The
 # tests do not use them, so you may disable them with systemctl.
@@ -88,6 +88,7 @@ search_good() {
 }
 elasticsearch_good() { search_good "$1" elasticsearch 8.0; }
 opensearch_good() { search_good "$1" opensearch 3.0; }
+java_11_good() { "$1/bin/java" -version 2>&1 | grep 'version "11[."]' >/dev/null; }
 java_21_good() { "$1/bin/java" -version 2>&1 | grep 'version "21[."]' >/dev/null; }
 
 # present CHECK VARIABLE NAME CANDIDATE...: prints the server's location if a candidate passes the check.
@@ -119,7 +120,7 @@ needed() {
     Valkey) printf ', Valkey' ;;
     Elasticsearch) printf ', Elasticsearch 8.0 or newer' ;;
     OpenSearch) printf ', OpenSearch 3.0 or newer' ;;
-    'Java 21') printf ', of Java 21' ;;
+    'Java '*) printf ', of %s' "$1" ;;
     Knot) printf ', Knot DNS 3.0 or newer' ;;
     PowerDNS) printf ', the authoritative server of PowerDNS 4.3 or newer' ;;
     HAProxy) printf ', HAProxy 2.4 or newer' ;;
@@ -353,6 +354,20 @@ install_elasticsearch() { unpack_test_build Elasticsearch 8.19.21; }
 install_opensearch() {
   install_java_21
   unpack_test_build OpenSearch 3.8.0
+}
+
+# Debian has dropped it.
+install_java_11() {
+  local prefix=$servers_dir/java-11 kind='a directory with bin/java'
+  present java_11_good HA_JAVA_11 'Java 11' "$prefix" && return
+  if ! command -v micromamba >/dev/null; then
+    say "Java 11: not installed, so its test will be skipped. Install micromamba and run this script again, or set HA_JAVA_11 to its JAVA_HOME."
+    return
+  fi
+  say "Java 11: installing it from conda-forge into $prefix"
+  conda_install "$prefix" openjdk=11 || fail "micromamba could not install Java 11. Check the network, or set HA_JAVA_11 to its JAVA_HOME."
+  present java_11_good HA_JAVA_11 'Java 11' "$prefix" ||
+    fail "$prefix/bin/java does not work. Remove that directory, and set HA_JAVA_11 to an installed Java 11."
 }
 
 # Debian 12 has no such package, and elsewhere it would replace the machine's default Java.
@@ -670,8 +685,8 @@ install_tools() {
   [ ${#missing[@]} -eq 0 ] || apt_install "${missing[@]}"
 }
 
-by_default=(mysql mysql-8 mariadb mariadb-newest postgresql redis redis-newest elasticsearch opensearch java-21 rocketmq middleware dba-tools
-  bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd ansible clients node rumur cc sysbench shellcheck)
+by_default=(mysql mysql-8 mariadb mariadb-newest postgresql redis redis-newest elasticsearch opensearch java-11 java-21 rocketmq middleware
+  dba-tools bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd ansible clients node rumur cc sysbench shellcheck)
 on_request=(build-tools containers fresh-machines faketime mha)
 
 if [ "${1:-}" = -h ] || [ "${1:-}" = --help ]; then

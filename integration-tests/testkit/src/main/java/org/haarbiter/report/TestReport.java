@@ -69,7 +69,7 @@ public final class TestReport {
         IPV6("IPv6"),
         PYTHON("python3"),
         SYSTEMD_ANALYZE("systemd-analyze"),
-        /** Installs MySQL 8.0, MySQL 8.4 and Consul. */
+        /** Installs MySQL 8.0, MySQL 8.4, Consul and Java 11. */
         MICROMAMBA("micromamba"),
         CONTAINER_ENGINE("a container engine"),
         /**

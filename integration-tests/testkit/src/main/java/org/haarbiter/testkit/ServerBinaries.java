@@ -173,6 +173,12 @@ public final class ServerBinaries {
         throw new IllegalStateException(failure);
     }
 
+    /** The {@code java} program of a JDK 11; empty if none is installed. */
+    public static Optional<Path> java11() {
+        return Optional.of(home("java-11", "HA_JAVA_11").resolve("bin/java"))
+                .filter(java -> readVersion(java, "-version").contains("version \"11"));
+    }
+
     /** The {@code JAVA_HOME} of Java 21. */
     public static Path java21() {
         Path home = home("java-21", "HA_JAVA_21");

@@ -1,0 +1,11 @@
+package org.haarbiter.system.client;
+
+import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
+import org.junit.jupiter.api.Tag;
+
+@Tag("applications")
+class MariadbLibrariesIT extends LibraryContract {
+    MariadbLibrariesIT() {
+        super(Engine.MARIADB);
+    }
+}
