@@ -87,6 +87,8 @@ final class InterruptingProxy implements AutoCloseable {
 
     synchronized void disconnectClients() throws IOException {
         for (Session session : List.copyOf(sessions)) {
+            // A thread that is blocked in a read may still receive a request after close().
+            session.silent = true;
             session.client.close();
         }
     }

@@ -1,5 +1,6 @@
 package org.haarbiter.system.client;
 
+import com.zaxxer.hikari.pool.ProxyConnection;
 import java.sql.CallableStatement;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
@@ -141,7 +142,13 @@ record JdbcStep(String name, boolean atomic, Action action) {
         return switch (random.nextInt(5)) {
             case 0 ->
                 through("getMetaData()", connection -> connection.getMetaData().getConnection());
-            case 1 -> through("unwrap(Connection)", connection -> connection.unwrap(Connection.class));
+            // JDBC requires the object itself, as HaDataSource returns it. HikariCP would bypass its own bookkeeping.
+            case 1 ->
+                through(
+                        "unwrap(Connection)",
+                        connection -> connection instanceof ProxyConnection
+                                ? connection
+                                : connection.unwrap(Connection.class));
             case 2 -> through("unwrap(driver)", connection -> connection.unwrap(driverType));
             case 3 ->
                 through("a statement", connection -> {
