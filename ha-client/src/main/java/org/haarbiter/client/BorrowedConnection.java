@@ -24,7 +24,7 @@ final class BorrowedConnection extends JdbcProxy {
     /** The errors of a read-only server. The first is also that of other options, such as secure_file_priv. */
     private static final Set<Integer> READ_ONLY = Set.of(1290, 1836);
 
-    /** What frameworks call after a commit to restore a connection. An error would make that commit look failed. */
+    /** What frameworks call after a commit to restore a connection. An error would hide the commit's outcome. */
     private static final Set<String> CLEANUP =
             Set.of("setAutoCommit", "setReadOnly", "setTransactionIsolation", "getWarnings", "clearWarnings");
 
@@ -126,7 +126,7 @@ final class BorrowedConnection extends JdbcProxy {
         return closed.get();
     }
 
-    /** Throws unless a statement can be sent. A driver with autoReconnect would send it in another session. */
+    /** Throws unless a statement can be sent. */
     void requireOpen() throws SQLException {
         if (closed.get()) {
             throw new SQLRecoverableException("The connection is closed.", "08003");
@@ -155,6 +155,7 @@ final class BorrowedConnection extends JdbcProxy {
             if (DISCONNECTED.contains(e.getErrorCode())
                     || (READ_ONLY.contains(e.getErrorCode()) && !socket.isForReads() && isReadOnly(e))) {
                 socket.abandon();
+                socket.router.onFenced();
             }
             // The pools and drivers report a closed statement without such an SQLSTATE.
             throw (wasLost || socket.isAbandoned()) && !hasConnectionState(e) ? lost("08S01", e) : e;
@@ -164,7 +165,7 @@ final class BorrowedConnection extends JdbcProxy {
     /** Asks the server, because it may have been fenced before the masters announce a switch. */
     private boolean isReadOnly(SQLException error) {
         try {
-            return socket.isClosed() || !SqlQueries.isWritable(session.connection);
+            return socket.isClosed() || !SessionQueries.isWritable(session.connection);
         } catch (SQLException e) {
             error.addSuppressed(e);
             return socket.isClosed();

@@ -1,5 +1,6 @@
 package org.haarbiter.client;
 
+import java.lang.System.Logger.Level;
 import java.lang.reflect.Method;
 import java.sql.Connection;
 import java.sql.DatabaseMetaData;
@@ -9,8 +10,12 @@ import java.sql.Statement;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** A statement, a result set or the metadata of a {@link BorrowedConnection}. It leads only to other wrapped objects. */
+/**
+ * A statement, a result set or the metadata of a {@link BorrowedConnection}. It leads only to other wrapped objects.
+ */
 final class BorrowedObject extends JdbcProxy {
+    private static final System.Logger LOG = System.getLogger(BorrowedObject.class.getName());
+
     private static final Set<String> ROW_CHANGES = Set.of("insertRow", "updateRow", "deleteRow");
 
     private final BorrowedConnection connection;
@@ -76,11 +81,25 @@ final class BorrowedObject extends JdbcProxy {
                 return tracker.nextResult(statement, call);
             } else if (tracker != null && name.equals("close")) {
                 tracker.onResultsDropped(statement);
+                return close(call, tracker);
             }
         } else if (target instanceof ResultSet && ROW_CHANGES.contains(name)) {
             return tracker == null ? connection.send(call) : tracker.changeRow(call);
         }
         return connection.translating(call);
+    }
+
+    /** A driver may fail to close a statement of a lost connection, which must not hide the outcome of its commit. */
+    private @Nullable Object close(Call call, TransactionTracker tracker) throws SQLException {
+        try {
+            return connection.translating(call);
+        } catch (SQLException e) {
+            if (!tracker.hasResolvedCommit()) {
+                throw e;
+            }
+            LOG.log(Level.DEBUG, "Cannot close a statement of a lost connection", e);
+            return null;
+        }
     }
 
     @Override

@@ -1,7 +1,7 @@
 package org.haarbiter.client;
 
-import static org.haarbiter.client.SqlQueries.execute;
-import static org.haarbiter.client.SqlQueries.queryValue;
+import static org.haarbiter.client.SessionQueries.execute;
+import static org.haarbiter.client.SessionQueries.queryValue;
 
 import java.lang.System.Logger.Level;
 import java.sql.Connection;
@@ -53,6 +53,9 @@ final class CommitTable {
     /** The row of a session that is being borrowed. The first call verifies the table, and prepares the session. */
     static CommitTable of(RoutedSocket socket, DriverSession session) throws SQLException {
         CommitTable row = socket.commitTable;
+        if (row != null && session.mayHaveBeenReset()) {
+            row.tracksCommits = false;
+        }
         if (row != null && (row.tracksCommits || !session.supportsStateTracking())) {
             return row;
         }
@@ -97,7 +100,7 @@ final class CommitTable {
             return;
         }
         String tracked = queryValue(connection, "SELECT @@session.session_track_system_variables");
-        if (!tracked.equals("*")) {
+        if (!tracked.equals("*") && !tracked.contains("last_gtid")) {
             execute(
                     connection,
                     "SET SESSION session_track_system_variables = 'last_gtid" + (tracked.isEmpty() ? "" : ",") + tracked
@@ -174,20 +177,22 @@ final class CommitTable {
      * The outcome of the last marked transaction. Waits for up to {@code haWaitMillis}, and adds its last error to the
      * commit's.
      */
-    Outcome resolve(DriverSession lost, RoutedSocket socket, SQLException commitError) {
-        long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(socket.settings.waitMillis);
-        GroupRouter router = socket.router;
+    Outcome resolve(GroupAccess access, RoutedSocket lost, SQLException commitError) {
+        long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(access.settings.waitMillis);
+        GroupRouter router = access.router;
         SQLException failure = null;
         try {
             while (System.nanoTime() - deadline < 0) {
                 PrimaryRoute route = router.current();
                 if (route == null || router.admitsSocket(route)) {
                     // Not from the pool, which may have no connection left.
-                    try (Connection connection = lost.openAnother(PrimaryConnector.millisUntil(deadline))) {
-                        return ask(connection, router, deadline);
+                    try (Connection connection = PrimaryConnector.openBefore(deadline, access.opener)) {
+                        return ask(connection, lost, deadline);
                     } catch (SQLException e) {
                         failure = e;
                     }
+                } else {
+                    PromotionProbe.startOnce(access, route);
                 }
                 router.pause(route, RETRY_NANOS);
             }
@@ -200,10 +205,14 @@ final class CommitTable {
         return Outcome.UNKNOWN;
     }
 
-    private Outcome ask(Connection connection, GroupRouter router, long deadline) throws SQLException {
+    private Outcome ask(Connection connection, RoutedSocket lost, long deadline) throws SQLException {
         // Not a query timeout, whose KILL would make MariaDB report a write that no replica has.
         connection.setNetworkTimeout(Runnable::run, PrimaryConnector.millisUntil(deadline));
         connection.setAutoCommit(true);
+        // Without a route it may be a replica, to which a privileged account could write.
+        if (!SessionQueries.isWritable(connection)) {
+            throw new SQLException("The server that was asked for the outcome is read-only.", "08001");
+        }
         execute(connection, upsert(0, 1, "checks = checks + 1"));
         String stored = queryValue(connection, "SELECT seq FROM " + table + " WHERE id = " + id);
         if (stored.equals(Long.toString(sequence))) {
@@ -211,7 +220,12 @@ final class CommitTable {
             return Outcome.COMMITTED;
         }
         boolean deleted = stored.isEmpty() || (hasRow && stored.equals("0"));
-        return router.isLossless() && !deleted ? Outcome.NOT_COMMITTED : Outcome.UNKNOWN;
+        RoutedSocket asked = RoutedSocket.of(connection);
+        PrimaryRoute route = lost.router.current();
+        // Another writable server has the transaction's history only if the masters have promoted it.
+        boolean successor = asked != null
+                && (asked.address.equals(lost.address) || (route != null && asked.leadsTo(route.primary)));
+        return lost.router.isLossless() && successor && !deleted ? Outcome.NOT_COMMITTED : Outcome.UNKNOWN;
     }
 
     private String upsert(long firstSequence, int firstChecks, String update) {

@@ -2,10 +2,16 @@ package org.haarbiter.client;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.Statement;
 import org.jspecify.annotations.Nullable;
 
-/** A driver's own connection, with what JDBC does not expose. No method but {@link #openAnother} has a round trip. */
+/** A driver's own connection, with what JDBC does not expose. No method has a round trip. */
 abstract class DriverSession {
+    /** Opens a connection with a session's parameters and account, outside the pool. It does not reconnect. */
+    interface Opener {
+        Connection open() throws SQLException;
+    }
+
     /** Flags of the server's status in the MySQL protocol. */
     private static final int IN_TRANSACTION = 1;
 
@@ -20,7 +26,9 @@ abstract class DriverSession {
         this.connection = connection;
     }
 
-    /** The session behind a pool's connection; null if it is of another driver, or does not use a socket factory here. */
+    /**
+     * The session behind a pool's connection; null if it is of another driver, or does not use a socket factory here.
+     */
     static @Nullable DriverSession of(Connection pooled) throws SQLException {
         DriverSession session = HAS_MYSQL ? MysqlSession.find(pooled) : null;
         return session == null && HAS_MARIADB ? MariadbSession.find(pooled) : session;
@@ -36,8 +44,14 @@ abstract class DriverSession {
     /** True if the server may report changes of the session's state to this driver. */
     abstract boolean supportsStateTracking();
 
-    /** Opens a connection with the same parameters and account, outside the pool. It does not reconnect. */
-    abstract Connection openAnother(int timeoutMillis) throws SQLException;
+    /** True if a pool may reset the session between two borrowers, which ends the tracking of its state. */
+    abstract boolean mayHaveBeenReset();
+
+    /** The result does not keep this connection from being collected. */
+    abstract Opener opener();
+
+    /** True if a statement's execution is known to have one result. It leaves the statement as it is. */
+    abstract boolean hasOnlyOneResult(Statement statement);
 
     final boolean isInTransaction() {
         return (status() & IN_TRANSACTION) != 0;

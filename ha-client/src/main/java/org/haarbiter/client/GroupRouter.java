@@ -64,6 +64,13 @@ final class GroupRouter {
     /** By the URL's host, the number of the reader that is next. */
     private final Map<String, Integer> turns = new HashMap<>();
 
+    // The last routes for which a probe has started, and has succeeded.
+    private @Nullable PrimaryRoute probed;
+    private @Nullable PrimaryRoute promoted;
+
+    /** The last route during which a write was rejected. */
+    private @Nullable PrimaryRoute fenced;
+
     private @Nullable Endpoint formerPrimary;
     private long replacedNanos;
 
@@ -118,9 +125,9 @@ final class GroupRouter {
     }
 
     /**
-     * Also closes a socket from the time without a route that reaches the primary through a proxy or a virtual IP, which
-     * looks like one to a replica. Its successor connects directly. A reader may finish its work on a server that is
-     * no longer offered, unless that server is lost.
+     * Also closes a socket from the time without a route that reaches the primary through a proxy or a virtual IP,
+     * which looks like one to a replica. Its successor connects directly. A reader may finish its work on a server that
+     * is no longer offered, unless that server is lost.
      */
     private void closeIfReplaced(RoutedSocket socket, PrimaryRoute route) {
         List<Endpoint> readers = readers(route, socket.settings);
@@ -248,8 +255,29 @@ final class GroupRouter {
      * nested borrower, on a thread of its own.
      */
     boolean admitsSocket(PrimaryRoute route) {
-        return route.state == PrimaryRoute.State.STEADY
+        return isWritable(route)
+                || PromotionProbe.isProbing(route)
                 || (route.state == PrimaryRoute.State.DRAINING && locked(() -> nestedBorrowers > 0));
+    }
+
+    @SuppressWarnings("ReferenceEquality")
+    private boolean isWritable(PrimaryRoute route) {
+        return route.state == PrimaryRoute.State.STEADY || locked(() -> promoted == route);
+    }
+
+    /** True only at the first call for a route. */
+    @SuppressWarnings("ReferenceEquality")
+    boolean claimProbe(PrimaryRoute route) {
+        return locked(() -> {
+            boolean first = probed != route;
+            probed = route;
+            return first;
+        });
+    }
+
+    /** The primary of this route has been seen to accept writes. */
+    void onWritable(PrimaryRoute route) {
+        update(() -> promoted = route);
     }
 
     /** Tracks a socket from before it connects. Closes it if the {@link #current} route is no longer the given one. */
@@ -282,11 +310,17 @@ final class GroupRouter {
      * True if this thread may borrow a connection. One that has another must not wait for a drain, which waits for that
      * other one.
      */
+    @SuppressWarnings("ReferenceEquality")
     boolean admitsBorrower(@Nullable PrimaryRoute route) {
         return route == null
-                || route.state == PrimaryRoute.State.STEADY
+                || isWritable(route)
                 || (route.state == PrimaryRoute.State.DRAINING
-                        && locked(() -> borrowed.containsValue(Thread.currentThread())));
+                        && locked(() -> fenced != route && borrowed.containsValue(Thread.currentThread())));
+    }
+
+    /** The server has rejected a statement as a fenced one does. A drain then no longer waits for any connection. */
+    void onFenced() {
+        locked(() -> fenced = confirmedRoute());
     }
 
     /** True if this thread has a borrowed connection. It must then call {@link #endNestedBorrow}. */

@@ -57,8 +57,8 @@ public final class HaDataSource implements DataSource, AutoCloseable {
     private final DataSource pool;
     private final PoolAdapter adapter;
 
-    /** The socket of the latest connection, for its group and settings; null before the first. */
-    private volatile @Nullable RoutedSocket latest;
+    /** Of the latest connection; null before the first. */
+    private volatile @Nullable GroupAccess latest;
 
     /**
      * Wraps a pool, or any other data source, without connecting.
@@ -90,8 +90,8 @@ public final class HaDataSource implements DataSource, AutoCloseable {
      * Borrows a connection to the primary. During a switch it first waits, for at most the shortest of {@code
      * haWaitMillis}, the driver's connect and login timeouts, and the pool's timeout.
      *
-     * @throws SQLException with SQLSTATE 08001 after that wait, with HY024 if the pool's URL lacks the socket factory or
-     *     its commit table is not InnoDB, or as the pool does
+     * @throws SQLException with SQLSTATE 08001 after that wait, with HY024 if the pool's URL lacks the socket factory
+     *     or its commit table is not InnoDB, or as the pool does
      */
     @Override
     public Connection getConnection() throws SQLException {
@@ -108,7 +108,7 @@ public final class HaDataSource implements DataSource, AutoCloseable {
     private Connection borrow(Source source) throws SQLException {
         long startNanos = System.nanoTime();
         for (int attempt = 0; ; attempt++) {
-            RoutedSocket known = latest;
+            GroupAccess known = latest;
             PrimaryRoute route = known == null ? null : awaitAdmission(known, startNanos, attempt);
             boolean nested = known != null && known.router.beginNestedBorrow();
             try {
@@ -136,8 +136,7 @@ public final class HaDataSource implements DataSource, AutoCloseable {
     }
 
     /** Waits until no switch is in progress, and returns the route; null if there is none. */
-    private @Nullable PrimaryRoute awaitAdmission(RoutedSocket known, long startNanos, int attempt)
-            throws SQLException {
+    private @Nullable PrimaryRoute awaitAdmission(GroupAccess known, long startNanos, int attempt) throws SQLException {
         GroupRouter router = known.router;
         boolean pauses = attempt > DISCARDS_WITHOUT_PAUSE;
         while (true) {
@@ -149,13 +148,16 @@ public final class HaDataSource implements DataSource, AutoCloseable {
             if (leftNanos <= 0) {
                 throw router.noServer(known.settings, route, startNanos, null);
             }
+            if (route != null) {
+                PromotionProbe.startOnce(known, route);
+            }
             // A route can also expire without a message.
             router.pause(route, Math.min(leftNanos, RETRY_NANOS));
             pauses = false;
         }
     }
 
-    private long nanosLeft(RoutedSocket known, long startNanos) {
+    private long nanosLeft(GroupAccess known, long startNanos) {
         int millis = PrimaryConnector.shorter(known.waitMillis, adapter.timeoutMillis());
         return startNanos + TimeUnit.MILLISECONDS.toNanos(millis) - System.nanoTime();
     }
@@ -171,6 +173,12 @@ public final class HaDataSource implements DataSource, AutoCloseable {
                         + "org.haarbiter.client.MysqlSocketFactory, or MariadbSocketFactory for jdbc:mariadb.");
             }
             socket = RoutedSocket.of(session.connection);
+            GroupAccess known = latest;
+            if (known != null && socket != null && !known.settings.group.equals(socket.settings.group)) {
+                // A switch of one group would hold the borrowers of the other.
+                throw ClientSettings.invalid("HaDataSource needs a pool of one group, got connections to "
+                        + known.settings.group + " and " + socket.settings.group + ". Wrap each group's pool.");
+            }
         } catch (SQLException | RuntimeException e) {
             try (pooled) {
                 throw e;
@@ -184,7 +192,7 @@ public final class HaDataSource implements DataSource, AutoCloseable {
         if (latest == null) {
             UNUSED.remove(this);
         }
-        latest = socket;
+        latest = new GroupAccess(socket, session);
         return BorrowedConnection.open(pooled, session, socket);
     }
 

@@ -2,7 +2,9 @@ package org.haarbiter.client;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.Statement;
 import org.jspecify.annotations.Nullable;
+import org.mariadb.jdbc.Configuration;
 import org.mariadb.jdbc.Driver;
 import org.mariadb.jdbc.client.Context;
 import org.mariadb.jdbc.util.constants.Capabilities;
@@ -35,9 +37,20 @@ final class MariadbSession extends DriverSession {
         return context.hasClientCapability(Capabilities.CLIENT_SESSION_TRACK);
     }
 
-    /** Keeps the URL's connect timeout, because driver 3.1 cannot copy a configuration with a change. */
+    /** The driver does not tell. Its results outlast the connection, so they can be counted when that is lost. */
     @Override
-    Connection openAnother(int timeoutMillis) throws SQLException {
-        return Driver.connect(context.getConf());
+    boolean hasOnlyOneResult(Statement statement) {
+        return false;
+    }
+
+    @Override
+    boolean mayHaveBeenReset() {
+        return context.getConf().useResetConnection();
+    }
+
+    @Override
+    Opener opener() {
+        Configuration configuration = context.getConf();
+        return () -> Driver.connect(configuration);
     }
 }

@@ -37,7 +37,9 @@ public final class MariadbSocketFactory extends ConfigurableSocketFactory {
         try {
             Class.forName("org.mariadb.jdbc.Configuration", false, ConfigurableSocketFactory.class.getClassLoader());
         } catch (ClassNotFoundException e) {
-            throw new IllegalStateException("ha-client needs MariaDB Connector/J 3.1 or later.", e);
+            // Without a cause, because the driver buries this message, and frameworks show the root cause.
+            throw new IllegalStateException(
+                    "ha-client needs MariaDB Connector/J 3.1 or later, got one without " + e.getMessage() + ".");
         }
     }
 
@@ -96,7 +98,9 @@ public final class MariadbSocketFactory extends ConfigurableSocketFactory {
         return createSocket();
     }
 
-    /** Fails at the first option that is set. The driver would hide the message of an exception from the factory itself. */
+    /**
+     * Fails at the first option that is set. The driver would hide the message of an exception from the factory itself.
+     */
     private static final class FailedSocket extends Socket {
         private final SQLException failure;
 

@@ -4,17 +4,23 @@ import com.mysql.cj.conf.HostInfo;
 import com.mysql.cj.conf.PropertyKey;
 import com.mysql.cj.jdbc.ConnectionImpl;
 import com.mysql.cj.jdbc.JdbcConnection;
+import com.mysql.cj.jdbc.JdbcStatement;
+import com.mysql.cj.jdbc.result.ResultSetInternalMethods;
 import com.mysql.cj.protocol.ServerSession;
 import com.mysql.cj.protocol.ServerSessionStateController.SessionStateChangesListener;
 import com.mysql.cj.protocol.a.NativeServerSession;
+import java.lang.System.Logger.Level;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.Statement;
 import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** A connection of Connector/J. */
 final class MysqlSession extends DriverSession {
+    private static final System.Logger LOG = System.getLogger(MysqlSession.class.getName());
+
     private final JdbcConnection driver;
     private final ServerSession server;
 
@@ -32,7 +38,21 @@ final class MysqlSession extends DriverSession {
         String factory = driver.getPropertySet()
                 .getStringProperty(PropertyKey.socketFactory)
                 .getValue();
-        return MysqlSocketFactory.class.getName().equals(factory) ? new MysqlSession(driver) : null;
+        if (!MysqlSocketFactory.class.getName().equals(factory)) {
+            return null;
+        }
+        // The driver could otherwise open another session within a call, which would then succeed.
+        driver.getPropertySet().getBooleanProperty(PropertyKey.autoReconnect).setValue(false);
+        driver.getPropertySet()
+                .getBooleanProperty(PropertyKey.autoReconnectForPools)
+                .setValue(false);
+        return new MysqlSession(driver);
+    }
+
+    @Override
+    boolean mayHaveBeenReset() {
+        // A PooledConnection of the driver resets it for each borrower, and never exposes the real connection.
+        return !(driver instanceof ConnectionImpl);
     }
 
     @Override
@@ -45,7 +65,9 @@ final class MysqlSession extends DriverSession {
         return (server.getClientParam() & NativeServerSession.CLIENT_SESSION_TRACK) != 0;
     }
 
-    /** Also sees the earlier responses, because the driver may follow a statement with its own, such as SHOW WARNINGS. */
+    /**
+     * Also sees the earlier responses, because the driver may follow a statement with its own, such as SHOW WARNINGS.
+     */
     @Override
     @Nullable
     Object watchState(JdbcProxy.Call call, Runnable onChange) throws SQLException {
@@ -63,11 +85,26 @@ final class MysqlSession extends DriverSession {
     }
 
     @Override
-    Connection openAnother(int timeoutMillis) throws SQLException {
+    boolean hasOnlyOneResult(Statement statement) {
+        try {
+            ResultSetInternalMethods first =
+                    statement.unwrap(JdbcStatement.class).getResultSetInternal();
+            // The results after a streamed one have not been read yet.
+            return first != null && statement.getFetchSize() == 0 && first.getNextResultset() == null;
+        } catch (SQLException e) {
+            LOG.log(Level.DEBUG, "Cannot see the results of a statement", e);
+            return false;
+        }
+    }
+
+    @Override
+    Opener opener() {
         HostInfo host = driver.getSession().getHostInfo();
+        return () -> open(host);
+    }
+
+    private static Connection open(HostInfo host) throws SQLException {
         Map<String, String> properties = new HashMap<>(host.getHostProperties());
-        properties.put(PropertyKey.connectTimeout.getKeyName(), Integer.toString(timeoutMillis));
-        properties.put(PropertyKey.socketTimeout.getKeyName(), Integer.toString(timeoutMillis));
         properties.put(PropertyKey.autoReconnect.getKeyName(), "false");
         properties.put(PropertyKey.autoReconnectForPools.getKeyName(), "false");
         return ConnectionImpl.getInstance(new HostInfo(

@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
  * jdbc:mysql://orders-rw.db.example/shop?socketFactory=org.haarbiter.client.MysqlSocketFactory&amp;haMasters=...
  * </pre>
  *
- * <p>A new connection waits for a primary for the shortest of {@code haWaitMillis}, {@code connectTimeout} and the login
- * timeout, and then fails with SQLSTATE 08001. An invalid parameter fails it with HY024.
+ * <p>A new connection waits for a primary for the shortest of {@code haWaitMillis}, {@code connectTimeout} and the
+ * login timeout, and then fails with SQLSTATE 08001. An invalid parameter fails it with HY024.
  */
 public final class MysqlSocketFactory extends StandardSocketFactory {
     private @Nullable Socket next;

@@ -83,7 +83,8 @@ final class PoolAdapter {
             if (type.isInstance(entry)) {
                 type.getMethod("setDiscarded", boolean.class).invoke(entry, true);
             }
-        } catch (ReflectiveOperationException | SQLException e) {
+        } catch (ReflectiveOperationException | SQLException | IllegalArgumentException e) {
+            // The last is thrown by a wrapper that unwraps only interfaces.
             LOG.log(Level.TRACE, "The connection is not of Tomcat's pool", e);
         }
     }

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
+import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLTransientConnectionException;
 import java.util.List;
@@ -24,6 +25,9 @@ final class PrimaryConnector {
     /** For this long after a socket is closed, its driver may still be about to cancel a statement of that session. */
     private static final long LATE_KILL_NANOS = TimeUnit.SECONDS.toNanos(5);
 
+    /** The {@link System#nanoTime} at which this thread's {@link #openBefore} ends. */
+    private static final ThreadLocal<@Nullable Long> OPEN_DEADLINE = new ThreadLocal<>();
+
     private final ClientSettings settings;
     private final Object configuration;
     private final int waitMillis;
@@ -40,7 +44,7 @@ final class PrimaryConnector {
     PrimaryConnector(ClientSettings settings, Object configuration, int timeoutMillis, Dialer dialer) {
         this.settings = settings;
         this.configuration = configuration;
-        this.waitMillis = shorter(settings.waitMillis, timeoutMillis);
+        this.waitMillis = limit(shorter(settings.waitMillis, timeoutMillis));
         this.dialer = dialer;
         this.deadline = startNanos + TimeUnit.MILLISECONDS.toNanos(waitMillis);
     }
@@ -203,6 +207,22 @@ final class PrimaryConnector {
         } finally {
             watcher.release();
         }
+    }
+
+    /** Opens one of the client's own connections. The deadline limits the wait for a primary, and each read. */
+    static Connection openBefore(long deadline, DriverSession.Opener opener) throws SQLException {
+        OPEN_DEADLINE.set(deadline);
+        try {
+            return opener.open();
+        } finally {
+            OPEN_DEADLINE.remove();
+        }
+    }
+
+    /** A timeout, shortened to what {@link #openBefore} has left; 0 means none. */
+    static int limit(int millis) {
+        Long deadline = OPEN_DEADLINE.get();
+        return deadline == null ? millis : shorter(millis, millisUntil(deadline));
     }
 
     /** The shorter of two timeouts, of which 0 or less means none. */

@@ -15,8 +15,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A driver's socket, which is closed when its server is replaced. The driver's own methods would not do: they wait for a
- * running statement or send {@code KILL}, which completes an unacknowledged commit on MariaDB. Thread-safe.
+ * A driver's socket, which is closed when its server is replaced. The driver's own methods would not do: they wait for
+ * a running statement or send {@code KILL}, which completes an unacknowledged commit on MariaDB. Thread-safe.
  *
  * <p>It must not refer to the driver's connection, because Connector/J holds the socket until that is collected.
  */
@@ -95,12 +95,10 @@ final class RoutedSocket extends Socket {
     @Override
     public void setSoTimeout(int millis) throws SocketException {
         AtomicReference<@Nullable RoutedSocket> touched = TOUCHED.get();
-        if (touched == null) {
-            TOUCHED.remove();
-        } else {
+        if (touched != null) {
             touched.set(this);
         }
-        super.setSoTimeout(millis);
+        super.setSoTimeout(PrimaryConnector.limit(millis));
     }
 
     @Override

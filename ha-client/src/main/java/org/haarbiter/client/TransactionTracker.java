@@ -10,7 +10,6 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.IdentityHashMap;
 import java.util.List;
-import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
 import org.haarbiter.client.CommitTable.Outcome;
@@ -22,10 +21,10 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe.
  *
  * <p>Invariant: a transaction is reported as not committed only if the server's status has shown for each of its
- * statements that it committed nothing. The flag for an open transaction cannot show that, because a procedure or {@code
- * START TRANSACTION} commits one and opens the next. So the session tracks its own GTIDs, and the server flags the
- * response to every statement that commits a write. The drivers keep only the status of the last response, so an error,
- * a batch, and a statement with several results leave a doubt. The doubt ends with the transaction.
+ * statements that it committed nothing. The flag for an open transaction cannot show that, because a procedure or
+ * {@code START TRANSACTION} commits one and opens the next. So the session tracks its own GTIDs, and the server flags
+ * the response to every statement that commits a write. The drivers keep only the status of the last response, so an
+ * error, a batch, and a statement with several results leave a doubt. The doubt ends with the transaction.
  */
 final class TransactionTracker {
     private static final System.Logger LOG = System.getLogger(TransactionTracker.class.getName());
@@ -47,12 +46,15 @@ final class TransactionTracker {
     private boolean autoCommit;
     private boolean begun;
     private boolean written;
+    private boolean hasCommitted;
 
     /** True if a part of the transaction may have been committed. */
     private volatile boolean doubtful;
 
     private volatile boolean unwrapped;
-    private volatile boolean resolved;
+
+    /** What the application has been told about a commit that lost the connection. */
+    private volatile Outcome answer = Outcome.UNKNOWN;
 
     TransactionTracker(BorrowedConnection connection, CommitTable table) throws SQLException {
         this.connection = connection;
@@ -65,9 +67,9 @@ final class TransactionTracker {
         unwrapped = true;
     }
 
-    /** True if a commit has succeeded although it lost the connection. */
+    /** True if a commit has lost the connection, and the application has been told its outcome. */
     boolean hasResolvedCommit() {
-        return resolved;
+        return answer != Outcome.UNKNOWN;
     }
 
     @Nullable
@@ -88,7 +90,7 @@ final class TransactionTracker {
             written |= count instanceof Number && ((Number) count).longValue() > 0;
             // A driver reads the output parameters of a call as a further result, or with a statement of its own.
             doubtful |= statement instanceof CallableStatement || unread.size() >= MAX_UNREAD;
-            if (!doubtful && !autoCommit) {
+            if (!doubtful && !autoCommit && !session.hasOnlyOneResult(statement)) {
                 unread.add(statement);
             }
             return result;
@@ -122,36 +124,38 @@ final class TransactionTracker {
     /** Handles {@link Statement#getMoreResults}. */
     @Nullable
     Object nextResult(Statement statement, Call call) throws SQLException {
-        if (!unread.contains(statement)) {
-            return connection.translating(call);
-        }
-        boolean last = false;
+        Object more = true;
         try {
-            Object more = connection.translating(call);
-            last = Boolean.FALSE.equals(more) && Objects.equals(connection.translating(statement::getUpdateCount), -1);
+            more = connection.translating(call);
             return more;
         } finally {
-            settle(statement, last);
+            boolean hasRows = Boolean.TRUE.equals(more);
+            settle(statement, () -> hasRows);
         }
     }
 
     /** Looks for further results of a statement, which the application is about to lose anyway. */
     void onResultsDropped(Statement statement) {
-        if (unread.contains(statement)) {
-            boolean last = false;
-            try {
-                last = !statement.getMoreResults() && statement.getUpdateCount() == -1;
-            } catch (SQLException e) {
-                LOG.log(Level.DEBUG, "Cannot tell whether a statement had further results", e);
-            } finally {
-                settle(statement, last);
-            }
-        }
+        // Closing the current result could close the statement, and keeping a streamed one would load it.
+        settle(
+                statement,
+                () -> statement.getFetchSize() == 0
+                        ? statement.getMoreResults(Statement.KEEP_CURRENT_RESULT)
+                        : statement.isCloseOnCompletion() || statement.getMoreResults());
     }
 
-    private void settle(Statement statement, boolean hadOneResult) {
-        if (!hadOneResult) {
+    /** The call moves to the statement's second result, and returns true if that has rows or is unknown. */
+    private void settle(Statement statement, Call next) {
+        if (!unread.contains(statement)) {
+            return;
+        }
+        try {
+            if (Boolean.TRUE.equals(next.run()) || statement.getUpdateCount() != -1) {
+                doubtful = true;
+            }
+        } catch (SQLException e) {
             doubtful = true;
+            LOG.log(Level.DEBUG, "Cannot tell whether a statement had further results", e);
         }
         unread.remove(statement);
     }
@@ -159,8 +163,11 @@ final class TransactionTracker {
     @Nullable
     Object rollback(Call call) throws SQLException {
         return locked(() -> {
-            connection.send(call);
-            reset();
+            // Frameworks roll back after a failed commit, and an error would replace the commit's.
+            if (answer != Outcome.NOT_COMMITTED) {
+                connection.send(call);
+                reset();
+            }
             return null;
         });
     }
@@ -169,7 +176,8 @@ final class TransactionTracker {
     Object setAutoCommit(boolean enable, Call call) throws SQLException {
         return locked(() -> {
             boolean changes = enable != autoCommit;
-            if (enable && changes && (begun || unwrapped)) {
+            // After a commit and further reads it is only a cleanup, whose 40001 would repeat the committed work.
+            if (enable && changes && (written || (!hasCommitted && (begun || unwrapped)))) {
                 // JDBC defines this as a commit.
                 commit(call);
             } else {
@@ -187,7 +195,7 @@ final class TransactionTracker {
     @Nullable
     Object commit(Call call) throws SQLException {
         return locked(() -> {
-            if (autoCommit || resolved || connection.isClosed()) {
+            if (autoCommit || answer == Outcome.COMMITTED || connection.isClosed()) {
                 connection.send(call);
                 reset();
                 return null;
@@ -212,6 +220,7 @@ final class TransactionTracker {
             if (marked) {
                 table.onCommitted(session.connection, connection.socket);
             }
+            hasCommitted = true;
             reset();
             return null;
         });
@@ -225,9 +234,11 @@ final class TransactionTracker {
         boolean atomic = table.tracksCommits() && !doubtful && !unwrapped;
         Outcome outcome = !sent
                 ? Outcome.NOT_COMMITTED
-                : marked ? table.resolve(session, connection.socket, error) : Outcome.UNKNOWN;
+                : marked
+                        ? table.resolve(new GroupAccess(connection.socket, session), connection.socket, error)
+                        : Outcome.UNKNOWN;
         if (outcome == Outcome.COMMITTED) {
-            resolved = true;
+            answer = outcome;
         } else if (outcome == Outcome.UNKNOWN || !atomic) {
             // Another call of commit() must not give another answer.
             doubtful = true;
@@ -237,9 +248,11 @@ final class TransactionTracker {
                     "08007",
                     error);
         } else if (!sent && CommitTable.isUnusable(error)) {
+            answer = outcome;
             // Repeating the transaction would fail again.
             throw table.describe(error);
         } else {
+            answer = outcome;
             throw new SQLTransactionRollbackException(
                     "The transaction did not commit. Repeat it on another connection.", "40001", error);
         }

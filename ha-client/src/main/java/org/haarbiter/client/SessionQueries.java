@@ -7,8 +7,8 @@ import java.sql.Statement;
 import java.util.Set;
 
 /** Runs the client's own statements. */
-final class SqlQueries {
-    private SqlQueries() {}
+final class SessionQueries {
+    private SessionQueries() {}
 
     static boolean isWritable(Connection connection) throws SQLException {
         // MariaDB 12 has made it an enumeration.
