@@ -2,13 +2,14 @@ package org.haarbiter.system.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
+import com.mysql.cj.jdbc.JdbcConnection;
+import com.mysql.cj.jdbc.MysqlConnectionPoolDataSource;
 import com.zaxxer.hikari.HikariDataSource;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
@@ -20,17 +21,25 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import javax.net.ServerSocketFactory;
+import javax.sql.DataSource;
+import javax.sql.PooledConnection;
+import org.assertj.core.api.SoftAssertions;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
-import org.haarbiter.client.HaDriver;
+import org.haarbiter.client.HaDataSource;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.tls.TestCa;
-import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.system.client.CommitDroppingProxy.Fate;
 import org.haarbiter.testkit.ChildProcess;
@@ -51,12 +60,16 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.mariadb.jdbc.MariaDbDataSource;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.jdbc.DataSourceAutoConfiguration;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** {@code ha-client} with both drivers on a real group, as {@code connect-application.md} describes it. */
@@ -67,8 +80,10 @@ abstract class ClientContract {
     private static final int ACCOUNTS = 1_000;
     private static final String NAME = TestCluster.GROUP + "-rw.ha.invalid";
     private static final String PASSWORD = "secret-sentinel";
+    private static final String CREDENTIALS =
+            "&user=" + TestAccount.APPLICATION.user() + "&password=" + TestAccount.APPLICATION.password();
 
-    /** A switchover waits for one heartbeat interval, which must be enough for a transaction on an overloaded host. */
+    /** The lease allows a grace period of 2 s, which is enough for a transaction on an overloaded host. */
     private static final String PROFILE =
             "normal, heartbeat-interval-millis: 2000, heartbeat-timeout-millis: 6000, lease-millis: 15000";
 
@@ -91,7 +106,7 @@ abstract class ClientContract {
         certificate = ca.issue("db", "RSA", "dns:" + NAME);
         Path credentials = workDir.resolve("sentinel.yaml");
         WorkDirectories.writeSecret(credentials, "user: clients\npassword: " + PASSWORD + "\n");
-        String masterSettings = "sentinel-credentials-file: " + credentials + "\n";
+        String masterSettings = "sentinel-credentials-file: " + credentials + "\nswitchover-grace-millis: 2000\n";
         cluster = TestCluster.open(
                 new TestClusterSpec(engine, 3, workDir, false, 1, PROFILE, "lossless", masterSettings).inOneSite(),
                 MysqlServer::new,
@@ -100,10 +115,23 @@ abstract class ClientContract {
         BankApplication.createTables(primary, ACCOUNTS);
         primary.executeAsRoot(
                 "SET sql_log_bin=1", "CREATE TABLE app.numbered (id INT AUTO_INCREMENT PRIMARY KEY, v BLOB)");
+        try (Connection connection = Jdbc.connect(primary.url(TestAccount.APPLICATION))) {
+            String head = "(a BIGINT, b BIGINT) BEGIN INSERT INTO writes (id) VALUES (a); COMMIT;";
+            execute(connection, "CREATE PROCEDURE app.nothing() DO 1");
+            execute(
+                    connection,
+                    "CREATE PROCEDURE app.commit_between" + head + " INSERT INTO writes (id) VALUES (b); END");
+            execute(
+                    connection,
+                    "CREATE PROCEDURE app.commit_and_select" + head
+                            + " INSERT INTO writes (id) VALUES (b); SELECT 1; END");
+        }
     }
 
     @BeforeEach
     void recover() throws IOException {
+        // HikariCP sets it for the whole process.
+        DriverManager.setLoginTimeout(0);
         cluster.recover(TIMEOUT);
         primary = cluster.awaitSteady(TIMEOUT);
     }
@@ -155,127 +183,229 @@ abstract class ClientContract {
         }
     }
 
-    @ParameterizedTest
-    @ValueSource(strings = {"mysql", "mariadb"})
-    void switchoverWaitsForAnOpenTransactionButNotForever(String driver) throws Exception {
-        try (Connection brief = connect(url(driver));
-                Connection nested = connect(url(driver));
-                Connection endless = connect(url(driver))) {
-            brief.setAutoCommit(false);
-            endless.setAutoCommit(false);
-            long committed = insert(brief);
-            long abandoned = insert(endless);
-            cluster.switchOver("", "test");
-            cluster.api()
-                    .await(
-                            TestCluster.GROUP,
-                            "is draining",
-                            TIMEOUT,
-                            group -> group.phase().equals("draining"));
-            // A transaction that is nested in another does not wait.
-            insert(nested);
-            brief.commit();
-            awaitSuccessor();
-            assertThat(query(brief, "SELECT @@server_id")).isEqualTo(String.valueOf(primary.serverId()));
-            assertFails("08003", () -> insert(endless));
-            endless.rollback();
-            assertThat(query(
-                            endless,
-                            "SELECT GROUP_CONCAT(id) FROM writes WHERE id IN (" + committed + ", " + abandoned + ")"))
-                    .isEqualTo(String.valueOf(committed));
-        }
+    static Stream<Arguments> driversAndPools() {
+        return Stream.of("mysql", "mariadb")
+                .flatMap(driver -> Stream.of(TestPool.values()).map(pool -> Arguments.of(driver, pool)));
     }
 
-    @ParameterizedTest
-    @ValueSource(strings = {"mysql", "mariadb"})
-    void sessionMovesWithItsSettingsOrFails(String driver) throws Exception {
-        try (Connection moved = connect(url(driver));
-                Connection pinned = connect(url(driver));
-                PreparedStatement batch = moved.prepareStatement("INSERT INTO numbered (v) VALUES (?)")) {
-            moved.setTransactionIsolation(Connection.TRANSACTION_SERIALIZABLE);
-            execute(moved, "SET time_zone = '+03:00'");
-            execute(moved, "INSERT INTO numbered () VALUES ()");
-            byte[] reused = {'a'};
-            batch.setBytes(1, reused);
-            batch.addBatch();
-            reused[0] = 'b';
-            batch.setBytes(1, reused);
-            batch.addBatch();
-            execute(pinned, "SET @mine = 1");
-            ResultSet open = moved.createStatement().executeQuery("SELECT 7");
-
-            switchOver();
-
-            assertThat(query(moved, "SELECT @@time_zone")).isEqualTo("+03:00");
-            assertThat(moved.getTransactionIsolation()).isEqualTo(Connection.TRANSACTION_SERIALIZABLE);
-            assertThat(moved.getClientInfo(HaDriver.SERVER_HOST))
-                    .isEqualTo(primary.address().host());
-            assertThat(open.next() ? open.getInt(1) : 0).isEqualTo(7);
-            assertFails("08003", () -> query(moved, "SELECT LAST_INSERT_ID()"));
-            assertThat(batch.executeBatch()).hasSize(2);
-            assertThat(query(moved, "SELECT LAST_INSERT_ID()")).isNotEqualTo("0");
-            assertThat(query(moved, "SELECT GROUP_CONCAT(v ORDER BY id) FROM numbered"))
-                    .endsWith("a,b");
-            assertThat(pinned.isValid(1)).isFalse();
-            assertFails("08003", () -> query(pinned, "SELECT @mine"));
-        }
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = {"mysql", "mariadb"})
-    void rejectedStatementIsRepeatedAndOlderEpochIsIgnored(String driver) throws Exception {
-        HostPort replica = cluster.servers().addresses().stream()
-                .filter(address -> !address.equals(primary.address()))
-                .findFirst()
-                .orElseThrow();
-        try (FakeMaster master = fakeMaster(replica, true);
-                Connection connection = connect(url(driver, master) + "&haWaitMillis=60000");
-                Connection impatient = connect(url(driver, master) + "&haWaitMillis=1000")) {
-            FutureTask<Long> write = inBackground(() -> insert(connection));
-            assertThatThrownBy(() -> insert(impatient))
-                    .isInstanceOfSatisfying(
-                            SQLException.class,
-                            e -> assertThat(e.getErrorCode()).isEqualTo(1290));
-            assertThat(query(impatient, "SELECT @@read_only"))
-                    .as("reads continue")
-                    .isIn("1", "ON");
-            assertThat(write).isNotDone();
-            master.announce(6, "steady", primary.address(), true);
-            assertThat(write).succeedsWithin(TIMEOUT);
-            assertThat(isStored(write.get())).isTrue();
-
-            master.announce(5, "steady", replica, true);
-            for (int i = 0; i < 20; i++) {
-                try (Connection another = connect(url(driver, master))) {
-                    assertThat(query(another, "SELECT @@server_id")).isEqualTo(String.valueOf(primary.serverId()));
+    /** Each connection has state that once bound it to its server. */
+    @Test
+    void switchoversFailNoShortTransactionInAnyPool() throws Exception {
+        List<HaDataSource> sources = new ArrayList<>();
+        List<FutureTask<Void>> loads = new ArrayList<>();
+        List<AtomicLong> commits = new ArrayList<>();
+        AtomicBoolean running = new AtomicBoolean(true);
+        try {
+            for (String driver : List.of("mysql", "mariadb")) {
+                for (TestPool pool : TestPool.values()) {
+                    HaDataSource source = wrap(pool, url(driver) + "&haWaitMillis=60000");
+                    AtomicLong count = new AtomicLong();
+                    sources.add(source);
+                    commits.add(count);
+                    loads.add(inBackground(() -> {
+                        while (running.get()) {
+                            try (Connection connection = source.getConnection()) {
+                                execute(connection, "CALL nothing()");
+                                execute(connection, "SET @lock = GET_LOCK(UUID(), 0)");
+                                connection.setAutoCommit(false);
+                                insert(connection);
+                                connection.commit();
+                            }
+                            count.incrementAndGet();
+                            // Paces the load.
+                            Thread.sleep(30);
+                        }
+                        return null;
+                    }));
                 }
+            }
+            for (int i = 0; i < 4; i++) {
+                if (i > 0) {
+                    switchOver();
+                }
+                commits.forEach(count -> count.set(0));
+                Polling.await("all pools commit", TIMEOUT)
+                        .until(() -> commits.stream().allMatch(count -> count.get() >= 5)
+                                || loads.stream().anyMatch(FutureTask::isDone));
+            }
+        } finally {
+            running.set(false);
+        }
+        for (int i = 0; i < loads.size(); i++) {
+            assertThat(loads.get(i)).succeedsWithin(TIMEOUT);
+            sources.get(i).close();
+        }
+    }
+
+    @ParameterizedTest
+    @MethodSource("driversAndPools")
+    void poolDropsConnectionsToAReplacedServer(String driver, TestPool pool) throws Exception {
+        try (FakeMaster master = fakeMaster(primary.address(), true);
+                HaDataSource source = wrap(pool, url(driver, master))) {
+            source.getConnection().close();
+            failOver(master);
+            try (Connection held = source.getConnection();
+                    Statement statement = held.createStatement()) {
+                assertThat(held.getClientInfo(HaDataSource.SERVER_HOST))
+                        .isEqualTo(primary.address().host());
+                held.setAutoCommit(false);
+                long half = insert(held.getMetaData().getConnection());
+                failOver(master);
+                assertThat(held.isValid(1)).isFalse();
+                assertFails("08003", () -> statement.execute("DO 1"));
+                assertFails("08003", held::commit);
+                assertThat(isStored(half)).isFalse();
+            }
+            try (Connection next = source.getConnection()) {
+                assertThat(isStored(insert(next))).isTrue();
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @MethodSource("driversAndPools")
+    void readOnlyErrorIsAConnectionErrorAndEvicts(String driver, TestPool pool) throws Exception {
+        try (FakeMaster master = fakeMaster(replica(), true);
+                HaDataSource source = wrap(pool, url(driver, master))) {
+            String session;
+            try (Connection connection = source.getConnection()) {
+                session = query(connection, "SELECT CONNECTION_ID()");
+                assertFails("08S01", () -> insert(connection));
+            }
+            try (Connection connection = source.getConnection()) {
+                assertThat(query(connection, "SELECT CONNECTION_ID()")).isNotEqualTo(session);
             }
         }
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"mysql", "mariadb"})
-    void batchThatTimedOutIsGoneAndAStreamIsSentOnce(String driver) throws Exception {
+    void switchoverWaitsForBorrowedConnectionsButNotForever(String driver) throws Exception {
+        HikariDataSource pool = new HikariDataSource();
+        pool.setJdbcUrl(url(driver) + CREDENTIALS);
+        // The nested borrower then needs a new connection.
+        pool.setMinimumIdle(0);
+        try (HaDataSource source = new HaDataSource(pool);
+                Connection leaked = source.getConnection()) {
+            leaked.setAutoCommit(false);
+            long abandoned = insert(leaked);
+            long committed;
+            try (Connection brief = source.getConnection()) {
+                brief.setAutoCommit(false);
+                committed = insert(brief);
+                cluster.switchOver("", "test");
+                cluster.api()
+                        .await(
+                                TestCluster.GROUP,
+                                "is draining",
+                                TIMEOUT,
+                                group -> group.phase().equals("draining"));
+                try (Connection nested = source.getConnection()) {
+                    insert(nested);
+                }
+                brief.commit();
+            }
+            awaitSuccessor();
+            assertFails("08003", () -> insert(leaked));
+            assertThat(isStored(committed)).isTrue();
+            assertThat(isStored(abandoned)).isFalse();
+        }
+    }
+
+    @Test
+    void leakedConnectionDelaysOnlyOneSwitchover() throws Exception {
         try (FakeMaster master = fakeMaster(primary.address(), true);
-                Connection connection = connect(url(driver, master) + "&haWaitMillis=1000");
-                PreparedStatement statement = connection.prepareStatement("INSERT INTO numbered (v) VALUES (?)")) {
-            statement.setString(1, "timed out");
-            statement.addBatch();
+                HaDataSource source = wrap(TestPool.NONE, url("mariadb", master) + "&haWaitMillis=1000");
+                Connection leaked = source.getConnection()) {
             master.announce(6, "draining", primary.address(), true);
-            Polling.await("statements wait", TIMEOUT)
-                    .untilAsserted(() -> assertFails("08001", () -> query(connection, "SELECT 1")));
-            assertFails("08001", statement::executeBatch);
+            Polling.await("other threads wait", TIMEOUT)
+                    .untilAsserted(() -> assertThat(inBackground(() -> {
+                                source.getConnection().close();
+                                return null;
+                            }))
+                            .failsWithin(TIMEOUT));
+            assertThat(master.hasReceived("IDLE")).isFalse();
+            master.announce(6, "steady", replica(), true);
+            Polling.await("the connection is lost", TIMEOUT).until(() -> !leaked.isValid(1));
+            master.announce(7, "draining", replica(), true);
+            Polling.await("the client is idle", TIMEOUT)
+                    .until(() -> master.hasReceived("IDLE " + TestCluster.GROUP + " 7"));
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"mysql", "mariadb"})
+    void sessionFailsInsteadOfMoving(String driver) throws Exception {
+        try (FakeMaster master = fakeMaster(primary.address(), true);
+                Connection bare = connect(url(driver, master));
+                Connection waiting = connect(url(driver, master));
+                HaDataSource source = wrap(TestPool.NONE, url(driver, master) + "&autoReconnect=true");
+                Connection borrowed = source.getConnection()) {
+            execute(bare, "INSERT INTO numbered () VALUES ()");
+            // After an error, autoReconnect pings and reconnects before the next statement.
+            assertFails("42S02", () -> execute(borrowed, "DELETE FROM no_such_table"));
+            FutureTask<String> sleep = sleepOn(waiting.createStatement());
+            failOver(master);
+            assertFails("08", () -> query(bare, "SELECT LAST_INSERT_ID()"));
+            assertFails("08", () -> query(borrowed, "SELECT LAST_INSERT_ID()"));
+            assertThat(sleep).succeedsWithin(TIMEOUT).asString().startsWith("08");
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"mysql", "mariadb"})
+    void timeoutsBoundTheWaitForAPromotion(String driver) throws Exception {
+        try (FakeMaster master = fakeMaster(primary.address(), true)) {
+            String url = url(driver, master) + "&haWaitMillis=600000";
+            HikariDataSource pool = new HikariDataSource();
+            pool.setJdbcUrl(url + "&connectTimeout=600000" + CREDENTIALS);
+            try (HaDataSource source = new HaDataSource(pool)) {
+                source.getConnection().close();
+                pool.setConnectionTimeout(300);
+                seal(master, 6);
+                master.announce(6, "promoting", replica(), true);
+                assertGivesUp(source::getConnection);
+                DriverManager.setLoginTimeout(0);
+                assertGivesUp(() -> connect(url + "&connectTimeout=300"));
+                assertGivesUp(() -> connect(url(driver, master) + "&haWaitMillis=300"));
+                DriverManager.setLoginTimeout(1);
+                assertGivesUp(() -> connect(url));
+                DriverManager.setLoginTimeout(0);
+                FutureTask<Connection> patient = inBackground(() -> connect(url));
+                master.announce(7, "steady", primary.address(), true);
+                patient.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS).close();
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"mysql", "mariadb"})
+    void borrowerNeedNotWaitForTheAnnouncementOfAWritablePrimary(String driver) throws Exception {
+        try (FakeMaster master = fakeMaster(primary.address(), true);
+                HaDataSource source = wrap(TestPool.HIKARI, url(driver, master))) {
+            source.getConnection().close();
+            seal(master, 6);
+            master.announce(6, "promoting", primary.address(), true);
+            try (Connection connection = source.getConnection()) {
+                assertThat(isStored(insert(connection))).isTrue();
+            }
+        }
+    }
+
+    /** The driver would sleep for initialTimeout if an attempt failed. */
+    @Test
+    void autoReconnectNeedsNoSecondAttempt() throws Exception {
+        try (FakeMaster master = fakeMaster(new HostPort("127.0.0.1", 1), true)) {
+            String url = url("mysql", master) + "&autoReconnect=true&maxReconnects=1&haWaitMillis=600000";
+            FutureTask<Connection> opening = inBackground(() -> connect(url));
+            assertGivesUp(() -> connect(url("mysql", master) + "&haWaitMillis=1000"));
             master.announce(6, "steady", primary.address(), true);
-            Polling.await("statements run", TIMEOUT)
-                    .ignoreExceptions()
-                    .until(() -> query(connection, "SELECT 1").equals("1"));
-            statement.setBinaryStream(1, new ByteArrayInputStream(driver.getBytes(StandardCharsets.UTF_8)));
-            statement.addBatch();
-            master.announce(7, "draining", primary.address(), true);
-            assertThat(statement.executeBatch()).hasSize(1);
-            assertThat(primary.queryAsRoot(
-                            "SELECT COUNT(*) FROM app.numbered WHERE v IN ('timed out', '" + driver + "')"))
-                    .isEqualTo("1");
+            try (Connection connection = opening.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
+                master.announce(7, "steady", replica(), true);
+                Polling.await("the driver reconnects to the new primary", TIMEOUT)
+                        .ignoreExceptions()
+                        .until(() -> query(connection, "SELECT @@read_only + 0").equals("1"));
+            }
         }
     }
 
@@ -287,7 +417,7 @@ abstract class ClientContract {
             assertThat(isStored(insert(connection))).isTrue();
         }
         assertThatThrownBy(() -> connect(url(driver).replace(NAME, "other-rw.ha.invalid")))
-                .hasMessageStartingWith(
+                .hasMessageContaining(
                         "No master reports the primary of group other, and the host other-rw.ha.invalid is unknown. ");
         FakeMaster master = fakeMaster(primary.address(), true);
         try (Connection before = connect(url(driver, master))) {
@@ -301,124 +431,317 @@ abstract class ClientContract {
         }
     }
 
+    /** The second time, the masters return with the route that they had before. */
     @ParameterizedTest
     @ValueSource(strings = {"mysql", "mariadb"})
-    void lostCommitGetsATrueAnswer(String driver) throws Exception {
-        String options = BankApplication.COMMIT_TABLE_OPTION + (driver.equals("mysql") ? "&sslMode=DISABLED" : "");
-        try (CommitDroppingProxy proxy = new CommitDroppingProxy(primary.address());
-                FakeMaster lossless = fakeMaster(proxy.address(), true);
-                FakeMaster bounded = fakeMaster(proxy.address(), false);
-                Connection connection = connect(url(driver, lossless) + options);
-                Connection inBounded = connect(url(driver, bounded) + options)) {
-            connection.setAutoCommit(false);
-            for (Fate fate : List.of(Fate.DROPPED, Fate.DELIVERED, Fate.DELAYED, Fate.DROPPED)) {
-                long id = insert(connection);
-                proxy.disconnectAtNextCommit(fate);
-                if (fate == Fate.DROPPED) {
-                    assertFails("40001", connection::commit);
-                } else {
-                    connection.commit();
+    void connectionLeavesAReplicaWhenTheMastersReturn(String driver) throws Exception {
+        try (FakeMaster master = fakeMaster(primary.address(), true)) {
+            String url = url(driver, master).replace(NAME, replica().toString()) + "&haGroup=" + TestCluster.GROUP;
+            for (int i = 0; i < 2; i++) {
+                master.setQuorum(false);
+                Polling.await("the URL's host is used", TIMEOUT).until(() -> {
+                    try (Connection connection = connect(url)) {
+                        return query(connection, "SELECT @@read_only + 0").equals("1");
+                    }
+                });
+                try (Connection onReplica = connect(url);
+                        Connection onPrimary = connect(url.replace(
+                                replica().toString(), primary.address().toString()))) {
+                    master.setQuorum(true);
+                    Polling.await("the connection is closed", TIMEOUT).until(() -> !onReplica.isValid(1));
+                    try (Connection next = connect(url)) {
+                        assertThat(isStored(insert(next)) && isStored(insert(onPrimary)))
+                                .isTrue();
+                    }
                 }
-                assertThat(isStored(id)).as("%s", fate).isEqualTo(fate != Fate.DROPPED);
             }
+        }
+    }
 
-            connection.setReadOnly(true);
-            query(connection, "WITH one AS (SELECT 1) SELECT * FROM one");
-            connection.commit();
-            connection.setReadOnly(false);
+    @ParameterizedTest
+    @ValueSource(strings = {"mysql", "mariadb"})
+    void unclosedConnectionIsCollected(String driver) throws Exception {
+        try (HaDataSource source = wrap(TestPool.NONE, url(driver) + BankApplication.COMMIT_TABLE_OPTION)) {
+            String sessions = query(connect(url(driver)), "SELECT CONNECTION_ID()") + ", "
+                    + query(source.getConnection(), "SELECT CONNECTION_ID()");
+            Polling.await("the sessions end", TIMEOUT).until(() -> {
+                System.gc();
+                return primary.queryAsRoot(
+                                "SELECT ID FROM information_schema.PROCESSLIST WHERE ID IN (" + sessions + ")")
+                        .isEmpty();
+            });
+        }
+    }
 
-            // The statement after the write has committed it.
+    @ParameterizedTest
+    @ValueSource(strings = {"mysql", "mariadb"})
+    void cancellationReachesTheStatementsServerDuringASwitch(String driver) throws Exception {
+        try (FakeMaster master = fakeMaster(primary.address(), true);
+                Connection connection = connect(url(driver, master) + "&haWaitMillis=600000");
+                Statement statement = connection.createStatement()) {
+            FutureTask<String> sleep = sleepOn(statement);
+            // A new session would wait, and then go to another server.
+            master.announce(6, "draining", replica(), true);
+            Polling.await("the client drains", TIMEOUT).until(() -> master.hasReceived("IDLE"));
+            statement.cancel();
+            assertThat(sleep).succeedsWithin(TIMEOUT);
+            statement.setQueryTimeout(1);
+            assertThat(sleepOn(statement)).succeedsWithin(TIMEOUT);
+            assertThat(isStored(insert(connection))).isTrue();
+        }
+    }
+
+    /** The driver's method does not check that a statement is running, like a cancellation that comes late. */
+    @Test
+    void lateCancellationReachesNoOtherServer() throws Exception {
+        try (FakeMaster master = fakeMaster(primary.address(), true)) {
+            // Its connections share one configuration.
+            DataSource source = new MariaDbDataSource(url("mariadb", master) + CREDENTIALS);
+            try (Connection old = source.getConnection()) {
+                master.announce(6, "steady", replica(), true);
+                Polling.await("the connection is closed", TIMEOUT).until(() -> !old.isValid(1));
+                try (Connection current = source.getConnection()) {
+                    assertThatThrownBy(old.unwrap(org.mariadb.jdbc.Connection.class)::cancelCurrentQuery)
+                            .hasMessageContaining("its server may have been replaced");
+                    assertThat(current.isValid(1)).isTrue();
+                }
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"mysql", "mariadb"})
+    void wrappedObjectsLeadOnlyToWrappedOnes(String driver) throws Exception {
+        try (HaDataSource source = wrap(TestPool.TOMCAT, url(driver));
+                Connection connection = source.getConnection();
+                PreparedStatement statement = connection.prepareStatement("SELECT 1")) {
+            assertThat(statement.executeQuery().getStatement()).isSameAs(statement);
+            assertThat(statement.getConnection()).isSameAs(connection);
+            assertThat(connection.getMetaData().getConnection()).isSameAs(connection);
+            assertThat(connection.unwrap(Connection.class)).isSameAs(connection);
+        }
+        try (HaDataSource source = wrap(
+                TestPool.HIKARI, "jdbc:" + driver + "://" + primary.address() + "/app?allowPublicKeyRetrieval=true")) {
+            for (int i = 0; i < 2; i++) {
+                assertThatThrownBy(source::getConnection).hasMessageContaining("needs a pool whose URL has haMasters");
+            }
+        }
+    }
+
+    /** The pool's only connection is the lost one. */
+    @ParameterizedTest
+    @MethodSource("driversAndPools")
+    void lostCommitGetsATrueAnswer(String driver, TestPool pool) throws Exception {
+        try (CommitDroppingProxy proxy = new CommitDroppingProxy(primary.address());
+                FakeMaster master = fakeMaster(proxy.address(), true);
+                HaDataSource source = wrap(pool, plaintextCommitUrl(driver, master))) {
+            for (Fate fate : List.of(Fate.DROPPED, Fate.DELIVERED, Fate.DELAYED)) {
+                try (Connection connection = source.getConnection()) {
+                    connection.setAutoCommit(false);
+                    execute(connection, "CALL commit_between(" + nextId() + ", " + nextId() + ")");
+                    connection.commit();
+                    long id = nextId();
+                    // It is still open at the commit.
+                    connection.prepareStatement(insertion(id)).executeUpdate();
+                    proxy.disconnectAtNextCommit(fate);
+                    if (fate == Fate.DROPPED) {
+                        assertFails("40001", connection::commit);
+                        connection.rollback();
+                    } else {
+                        connection.commit();
+                        connection.setAutoCommit(true);
+                    }
+                    assertThat(isStored(id)).as("%s", fate).isEqualTo(fate != Fate.DROPPED);
+                }
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"mysql", "mariadb"})
+    void lostCommitStaysUnknownIfTheGroupMayLoseWrites(String driver) throws Exception {
+        try (CommitDroppingProxy proxy = new CommitDroppingProxy(primary.address());
+                FakeMaster master = fakeMaster(proxy.address(), false);
+                HaDataSource source = wrap(TestPool.NONE, plaintextCommitUrl(driver, master));
+                Connection connection = source.getConnection()) {
+            connection.setAutoCommit(false);
             insert(connection);
-            execute(connection, "DROP TABLE IF EXISTS no_such_table");
             proxy.disconnectAtNextCommit(Fate.DROPPED);
             assertFails("08007", connection::commit);
-
-            execute(inBounded, "BEGIN");
-            insert(inBounded);
-            proxy.disconnectAtNextCommit(Fate.DROPPED);
-            assertFails("08007", () -> execute(inBounded, "COMMIT"));
+            assertFails("08007", connection::commit);
         }
+    }
+
+    private interface Work {
+        /** Writes a row with this key. */
+        void write(Connection connection, long id) throws SQLException;
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"mysql", "mariadb"})
-    void transactionThatMayHaveCommittedIsNeverReportedAsUndone(String driver) throws Exception {
-        try (FakeMaster master = fakeMaster(primary.address(), true);
-                Connection split = connect(url(driver, master) + BankApplication.COMMIT_TABLE_OPTION);
-                Connection quoted = connect(url(driver, master) + BankApplication.COMMIT_TABLE_OPTION);
-                Connection defined = connect(url(driver, master))) {
-            Map<Connection, String> commits = Map.of(
-                    split, "START TRANSACTION", quoted, "SET `autocommit` = 1", defined, "DROP TABLE IF EXISTS none");
-            for (Connection connection : List.of(split, quoted, defined)) {
-                connection.setAutoCommit(false);
-                long id = insert(connection);
-                execute(connection, commits.getOrDefault(connection, ""));
+    void transactionIsReportedAsUndoneOnlyIfNoPartHasCommitted(String driver) throws Exception {
+        Map<String, Work> partial = new LinkedHashMap<>();
+        for (String sql : List.of(
+                "COMMIT",
+                "COMMIT AND CHAIN",
+                "START TRANSACTION",
+                "SET autocommit = 1",
+                "DROP TABLE IF EXISTS absent")) {
+            partial.put(sql, (connection, id) -> {
+                execute(connection, insertion(id));
+                execute(connection, sql);
                 insert(connection);
-                assertThat(isStored(id)).isTrue();
+            });
+        }
+        partial.put("a procedure", (connection, id) -> execute(connection, call("commit_between", id)));
+        partial.put("a procedure with a result", (connection, id) -> query(connection, call("commit_and_select", id)));
+        partial.put(
+                "an open statement",
+                (connection, id) -> connection.createStatement().executeQuery(call("commit_and_select", id)));
+        partial.put("a failed procedure", (connection, id) -> {
+            assertFails("23000", () -> execute(connection, "CALL commit_between(" + id + ", " + id + ")"));
+        });
+        partial.put("several statements", (connection, id) -> {
+            execute(connection, insertion(id) + "; COMMIT; " + insertion(nextId()));
+        });
+        partial.put("a batch", (connection, id) -> {
+            try (Statement batch = connection.createStatement()) {
+                batch.addBatch(call("commit_between", id));
+                batch.addBatch(insertion(nextId()));
+                batch.executeBatch();
             }
+        });
+        partial.put("the driver's connection", (connection, id) -> {
+            Class<? extends Connection> type =
+                    driver.equals("mysql") ? JdbcConnection.class : org.mariadb.jdbc.Connection.class;
+            execute(connection.unwrap(type), call("commit_between", id));
+        });
+        Map<String, Work> atomic = Map.of(
+                "a write between reads",
+                (connection, id) -> {
+                    query(connection, "SELECT 1");
+                    connection.prepareStatement("SELECT COUNT(*) FROM writes").executeQuery();
+                    connection.prepareStatement(insertion(id)).executeUpdate();
+                    connection.rollback(connection.setSavepoint());
+                    query(connection, "SELECT COUNT(*) FROM writes");
+                },
+                "a write after a rollback",
+                (connection, id) -> {
+                    assertFails("42S02", () -> execute(connection, "DELETE FROM no_such_table"));
+                    connection.rollback();
+                    execute(connection, insertion(id));
+                });
+        Map<String, Work> all = new LinkedHashMap<>(partial);
+        all.putAll(atomic);
+        try (FakeMaster master = fakeMaster(primary.address(), true);
+                HaDataSource source = wrap(
+                        TestPool.NONE,
+                        url(driver, master) + "&allowMultiQueries=true" + BankApplication.COMMIT_TABLE_OPTION)) {
+            SoftAssertions answers = new SoftAssertions();
+            for (Map.Entry<String, Work> work : all.entrySet()) {
+                try (Connection connection = source.getConnection()) {
+                    long id = nextId();
+                    connection.setAutoCommit(false);
+                    work.getValue().write(connection, id);
+                    failOver(master);
+                    boolean undone = atomic.containsKey(work.getKey());
+                    answers.assertThat(isStored(id)).as(work.getKey()).isEqualTo(!undone);
+                    for (ThrowingCallable commit :
+                            List.<ThrowingCallable>of(() -> connection.setAutoCommit(true), connection::commit)) {
+                        answers.assertThat(((SQLException) catchThrowable(commit)).getSQLState())
+                                .as(work.getKey())
+                                .startsWith(undone ? "40001" : "08");
+                    }
+                }
+            }
+            answers.assertAll();
+        }
+    }
 
-            seal(master);
-            master.announce(6, "steady", primary.address(), true);
+    @Test
+    void borrowedConnectionDoesNotReconnectAfterACrash() throws Exception {
+        try (HaDataSource source = wrap(TestPool.NONE, url("mysql") + "&autoReconnect=true");
+                Connection connection = source.getConnection()) {
+            String session = query(connection, "SELECT CONNECTION_ID()");
+            assertFails("42S02", () -> execute(connection, "DELETE FROM no_such_table"));
+            primary.executeAsRoot("KILL " + session);
+            assertFails("08", () -> query(connection, "SELECT LAST_INSERT_ID()"));
+        }
+    }
 
-            assertFails("08007", split::commit);
-            assertFails("08007", quoted::commit);
-            assertFails("08003", defined::rollback);
+    @Test
+    void implicitCommitIsSeenInASessionThatWasReset() throws Exception {
+        try (FakeMaster master = fakeMaster(primary.address(), true)) {
+            MysqlConnectionPoolDataSource driver = new MysqlConnectionPoolDataSource();
+            driver.setUrl(url("mysql", master) + BankApplication.COMMIT_TABLE_OPTION);
+            PooledConnection pooled =
+                    driver.getPooledConnection(TestAccount.APPLICATION.user(), TestAccount.APPLICATION.password());
+            HaDataSource source = new HaDataSource(new DelegatingDataSource(driver) {
+                @Override
+                public Connection getConnection() throws SQLException {
+                    return pooled.getConnection();
+                }
+            });
+            source.getConnection().close();
+            try (Connection connection = source.getConnection()) {
+                connection.setAutoCommit(false);
+                execute(connection, call("commit_between", nextId()));
+                failOver(master);
+                assertFails("08007", connection::commit);
+            }
         }
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"mysql", "mariadb"})
-    void moveLosesNothingSilently(String driver) throws Exception {
+    void cleanupAfterACommitIsNoReasonToRepeat(String driver) throws Exception {
         try (FakeMaster master = fakeMaster(primary.address(), true);
-                Connection keyed = connect(url(driver, master));
-                Connection halfSet = connect(url(driver, master));
-                Connection waiting = connect(url(driver, master) + "&haWaitMillis=600000");
-                PreparedStatement insert =
-                        keyed.prepareStatement("INSERT INTO numbered () VALUES ()", Statement.RETURN_GENERATED_KEYS);
-                Statement batch = halfSet.createStatement();
-                Statement cancelled = waiting.createStatement()) {
-            insert.executeUpdate();
-            batch.addBatch("SET time_zone = '+03:00'");
-            batch.addBatch("DELETE FROM no_such_table");
-            assertThatThrownBy(batch::executeBatch).isInstanceOf(SQLException.class);
+                HaDataSource source = wrap(TestPool.NONE, url(driver, master) + BankApplication.COMMIT_TABLE_OPTION);
+                Connection connection = source.getConnection()) {
+            connection.setAutoCommit(false);
+            insert(connection);
+            connection.commit();
+            query(connection, "SELECT COUNT(*) FROM writes");
+            failOver(master);
+            assertFails("08003", () -> connection.setAutoCommit(true));
+        }
+    }
 
-            seal(master);
-            long id = ++nextId;
-            FutureTask<Boolean> write =
-                    new FutureTask<>(() -> cancelled.execute("INSERT INTO writes (id) VALUES (" + id + ")"));
-            Thread writer = DaemonThreads.create("application", write);
-            writer.start();
-            Polling.await("the write waits", TIMEOUT).until(() -> writer.getState() == Thread.State.TIMED_WAITING);
-            cancelled.cancel();
-            master.announce(6, "steady", primary.address(), true);
-
-            assertThat(write).failsWithin(TIMEOUT).withThrowableThat().withMessageContaining("cancelled");
-            assertThat(isStored(id)).isFalse();
-            insert.clearParameters();
-            assertThat(insert.getGeneratedKeys().next()).isTrue();
-            assertFails("08003", () -> query(halfSet, "SELECT @@time_zone"));
-            assertFails("08003", () -> query(keyed, "DO 1; SELECT LAST_INSERT_ID()"));
+    @ParameterizedTest
+    @ValueSource(strings = {"mysql", "mariadb"})
+    void transactionThatOnlyReadsWritesNothing(String driver) throws Exception {
+        try (HaDataSource source = wrap(TestPool.HIKARI, url(driver) + BankApplication.COMMIT_TABLE_OPTION);
+                Connection connection = source.getConnection()) {
+            String rows = "SELECT COUNT(*) FROM app.ha_commits";
+            String before = primary.queryAsRoot(rows);
+            connection.setAutoCommit(false);
+            execute(connection, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED");
+            execute(connection, "SELECT COUNT(*) FROM writes");
+            execute(connection, "CALL nothing()");
+            connection.commit();
+            assertThat(primary.queryAsRoot(rows)).isEqualTo(before);
         }
     }
 
     @Test
-    void driversOwnErrorKeepsTheSession() throws Exception {
-        try (Connection connection = connect(url("mysql"))) {
-            execute(connection, "SET @mine = 1");
-            assertThatThrownBy(connection::rollback).hasMessageContaining("autocommit");
-            assertThat(query(connection, "SELECT @mine")).isEqualTo("1");
+    void commitTableMustBeUsable() throws Exception {
+        primary.executeAsRoot(
+                "SET sql_log_bin=1",
+                "CREATE TABLE app.dropped LIKE app.ha_commits",
+                "CREATE TABLE app.flat LIKE app.ha_commits",
+                "ALTER TABLE app.flat ENGINE=MyISAM");
+        try (HaDataSource flat = wrap(TestPool.NONE, url("mysql") + "&haCommitTable=app.flat")) {
+            assertThatThrownBy(flat::getConnection).hasMessageEndingWith("its engine must be InnoDB, got 'MyISAM'.");
         }
-    }
-
-    @Test
-    void commitTableThatBecomesUnusableIsNoReasonToRepeat() throws Exception {
-        primary.executeAsRoot("SET sql_log_bin=1", "CREATE TABLE app.dropped LIKE app.ha_commits");
-        try (Connection connection = connect(url("mysql") + "&haCommitTable=app.dropped")) {
-            primary.executeAsRoot("SET sql_log_bin=1", "DROP TABLE app.dropped");
+        try (HaDataSource source = wrap(TestPool.NONE, url("mysql") + "&haCommitTable=app.dropped");
+                Connection connection = source.getConnection()) {
+            primary.executeAsRoot("SET sql_log_bin=1", "DROP TABLE app.dropped, app.flat");
             connection.setAutoCommit(false);
             long id = insert(connection);
             assertFails("42S02", connection::commit);
             assertThat(isStored(id)).isFalse();
+            assertThatThrownBy(source::getConnection)
+                    .hasMessageStartingWith("Cannot use haCommitTable `app`.`dropped`");
         }
     }
 
@@ -426,8 +749,9 @@ abstract class ClientContract {
     void commitTableStaysBounded() throws Exception {
         primary.executeAsRoot(
                 "SET sql_log_bin=1", "INSERT INTO app.ha_commits VALUES (x'01', 1, 0, NOW() - INTERVAL 2 DAY)");
-        try (Connection connection = connect(url("mysql") + BankApplication.COMMIT_TABLE_OPTION)) {
-            execute(connection, "SET @pinned = 1");
+        try (HaDataSource source = wrap(TestPool.NONE, url("mysql") + BankApplication.COMMIT_TABLE_OPTION);
+                Connection connection = source.getConnection()) {
+            assertThatThrownBy(connection::rollback).hasMessageContaining("autocommit");
             connection.setAutoCommit(false);
             insert(connection);
             connection.commit();
@@ -439,23 +763,6 @@ abstract class ClientContract {
             assertThat(query(connection, "SELECT COUNT(*) FROM ha_commits WHERE used < NOW() - INTERVAL 1 DAY"))
                     .isEqualTo("0");
         }
-        assertThatThrownBy(() -> connect(url("mysql") + "&haCommitTable=app.missing"))
-                .hasMessageStartingWith("Cannot use haCommitTable `app`.`missing`");
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = {"mysql", "mariadb"})
-    void cancellationReachesThePrimary(String driver) throws Exception {
-        try (Connection connection = connect(url(driver));
-                Statement statement = connection.createStatement()) {
-            FutureTask<Boolean> sleep = inBackground(() -> statement.execute("DO SLEEP(600)"));
-            String count = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO = 'DO SLEEP(600)'";
-            Polling.await("the statement runs", TIMEOUT)
-                    .until(() -> primary.queryAsRoot(count).equals("1"));
-            statement.cancel();
-            Polling.await("the statement ends", TIMEOUT).until(sleep::isDone);
-            assertThat(isStored(insert(connection))).isTrue();
-        }
     }
 
     @ParameterizedTest
@@ -466,7 +773,8 @@ abstract class ClientContract {
                         ? "&sslMode=VERIFY_IDENTITY&trustCertificateKeyStorePassword=changeit&trustCertificateKeyStoreUrl="
                                 + trustStore().toUri()
                         : "&sslMode=verify-full&serverSslCert=" + certificate.ca());
-        try (Connection connection = connect(url)) {
+        try (HaDataSource source = wrap(TestPool.HIKARI, url);
+                Connection connection = source.getConnection()) {
             assertThat(isStored(insert(connection))).isTrue();
         }
         assertThat(inBackground(() -> connect(url.replace(NAME, "other.ha.invalid"))))
@@ -476,32 +784,14 @@ abstract class ClientContract {
     }
 
     @Test
-    void masterMustHaveACertificateForItsAddress() throws Exception {
-        for (String host : List.of("127.0.0.1", "127.0.0.9")) {
-            TlsContext tls = TlsContext.load(ca.issue("m" + host, "EC", "ip:" + host));
-            try (FakeMaster master = new FakeMaster(tls.serverContext().getServerSocketFactory())) {
-                master.announce(1, "steady", primary.address(), true);
-                String url = url("mysql", master) + "&haCaFile=" + certificate.ca();
-                if (host.equals(master.address().host())) {
-                    Polling.await("a connection", TIMEOUT)
-                            .ignoreExceptions()
-                            .untilAsserted(() -> connect(url).close());
-                } else {
-                    assertThatThrownBy(() -> connect(url)).hasMessageStartingWith("No master reports the primary");
-                }
-            }
-        }
-    }
-
-    @Test
-    void springBootNeedsOnlyTheUrl() throws Exception {
+    void springBootsPoolCanBeWrapped() throws Exception {
         try (ConfigurableApplicationContext context = SpringApplication.run(
                 DataSourceAutoConfiguration.class,
                 "--spring.main.web-application-type=none",
                 "--spring.datasource.url=" + url(engine.label()),
                 "--spring.datasource.username=" + TestAccount.APPLICATION.user(),
                 "--spring.datasource.password=" + TestAccount.APPLICATION.password())) {
-            HikariDataSource pool = context.getBean(HikariDataSource.class);
+            DataSource pool = new HaDataSource(context.getBean(HikariDataSource.class));
             TransactionTemplate transaction = new TransactionTemplate(new DataSourceTransactionManager(pool));
             for (int i = 0; i < 2; i++) {
                 if (i > 0) {
@@ -580,13 +870,62 @@ abstract class ClientContract {
         return master;
     }
 
-    /** Begins the failover to epoch 6, and waits until the client has closed its connections. */
-    private void seal(FakeMaster master) throws SQLException {
-        try (Connection pinned = connect(url("mariadb", master))) {
-            execute(pinned, "SET @pinned = 1");
-            master.announce(6, "sealing", primary.address(), true);
-            Polling.await("the connections are closed", TIMEOUT).until(pinned::isClosed);
+    private static String plaintextCommitUrl(String driver, FakeMaster master) {
+        return url(driver, master)
+                + BankApplication.COMMIT_TABLE_OPTION
+                + (driver.equals("mysql") ? "&sslMode=DISABLED" : "");
+    }
+
+    private static HaDataSource wrap(TestPool pool, String url) throws SQLException {
+        return new HaDataSource(pool.withOneConnection(url + CREDENTIALS).source());
+    }
+
+    private HostPort replica() {
+        return cluster.servers().addresses().stream()
+                .filter(address -> !address.equals(primary.address()))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    /** Begins a failover, and waits until the client has closed its connections. */
+    private void seal(FakeMaster master, long epoch) throws SQLException {
+        try (Connection witness = connect(url("mariadb", master))) {
+            master.announce(epoch, "sealing", primary.address(), true);
+            Polling.await("the connections are closed", TIMEOUT).until(() -> !witness.isValid(1));
         }
+    }
+
+    /** A failover that ends on the same server. */
+    private void failOver(FakeMaster master) throws SQLException {
+        long epoch = nextId() + 10;
+        seal(master, epoch);
+        master.announce(epoch, "steady", primary.address(), true);
+        connect(url("mariadb", master)).close();
+    }
+
+    /** Returns when a long statement is running or over. Its result is the SQLSTATE of its error, or empty. */
+    private FutureTask<String> sleepOn(Statement statement) {
+        String sql = "SELECT SLEEP(600), " + nextId();
+        FutureTask<String> sleep = inBackground(() -> {
+            try {
+                statement.execute(sql);
+                return "";
+            } catch (SQLException e) {
+                return String.valueOf(e.getSQLState());
+            }
+        });
+        String count = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO = '" + sql + "'";
+        Polling.await("the statement runs", TIMEOUT)
+                .until(() -> sleep.isDone() || primary.queryAsRoot(count).equals("1"));
+        return sleep;
+    }
+
+    /** The limit is shorter than the default timeouts of the drivers and pools. */
+    private static void assertGivesUp(Callable<Connection> connect) {
+        assertThat(inBackground(connect))
+                .failsWithin(Duration.ofSeconds(20))
+                .withThrowableThat()
+                .withMessageContaining("has had no usable primary");
     }
 
     private static BankApplication bank(String url) {
@@ -612,13 +951,23 @@ abstract class ClientContract {
         recover();
     }
 
+    private synchronized long nextId() {
+        return ++nextId;
+    }
+
     private long insert(Connection connection) throws SQLException {
-        long id;
-        synchronized (this) {
-            id = ++nextId;
-        }
-        execute(connection, "INSERT INTO writes (id) VALUES (" + id + ")");
+        long id = nextId();
+        execute(connection, insertion(id));
         return id;
+    }
+
+    private static String insertion(long id) {
+        return "INSERT INTO writes (id) VALUES (" + id + ")";
+    }
+
+    /** The call of a procedure that commits a row with this key, and leaves another uncommitted. */
+    private String call(String procedure, long id) {
+        return "CALL " + procedure + "(" + id + ", " + nextId() + ")";
     }
 
     private boolean isStored(long id) throws SQLException {
@@ -643,7 +992,7 @@ abstract class ClientContract {
         assertThatThrownBy(call)
                 .isInstanceOfSatisfying(
                         SQLException.class,
-                        e -> assertThat(e.getSQLState()).as("%s", e).isEqualTo(sqlState));
+                        e -> assertThat(e.getSQLState()).as("%s", e).startsWith(sqlState));
     }
 
     private static <T> FutureTask<T> inBackground(Callable<T> task) {

@@ -1,6 +1,8 @@
 package org.haarbiter.system.client;
 
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
@@ -14,13 +16,15 @@ import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.testkit.cluster.TestCluster;
 
 /**
- * Sends the routes that a test chooses, for orders of events that real masters produce only by chance. It ignores its
- * clients' commands.
+ * Sends the routes that a test chooses, for orders of events that real masters produce only by chance. It only records
+ * its clients' commands.
  */
 final class FakeMaster implements AutoCloseable {
     private final ServerSocket listener;
     private final List<Socket> clients = new ArrayList<>();
+    private final StringBuffer received = new StringBuffer();
     private String route = "";
+    private boolean quorum = true;
 
     FakeMaster(ServerSocketFactory factory) throws IOException {
         listener = factory.createServerSocket(0, 10, InetAddress.getLoopbackAddress());
@@ -43,6 +47,29 @@ final class FakeMaster implements AutoCloseable {
         send();
     }
 
+    synchronized void setQuorum(boolean quorum) {
+        this.quorum = quorum;
+    }
+
+    /** True if a client's commands have had these words, separated by spaces. */
+    boolean hasReceived(String words) {
+        return received.indexOf(" " + words + " ") >= 0;
+    }
+
+    private void record(Socket client) {
+        try {
+            BufferedReader input =
+                    new BufferedReader(new InputStreamReader(client.getInputStream(), StandardCharsets.UTF_8));
+            for (String line = input.readLine(); line != null; line = input.readLine()) {
+                if (!line.startsWith("*") && !line.startsWith("$") && !line.equals("PING")) {
+                    received.append(line + " ");
+                }
+            }
+        } catch (IOException e) {
+            System.out.println("a client of the fake master has gone: " + e);
+        }
+    }
+
     private static String message(Object... fields) {
         StringBuilder text = new StringBuilder("*" + fields.length + "\r\n");
         for (Object field : fields) {
@@ -58,6 +85,7 @@ final class FakeMaster implements AutoCloseable {
                 synchronized (this) {
                     clients.add(client);
                 }
+                DaemonThreads.create("fake-master-reader", () -> record(client)).start();
             }
         } catch (IOException e) {
             System.out.println("the fake master has stopped: " + e);
@@ -67,7 +95,8 @@ final class FakeMaster implements AutoCloseable {
     private synchronized void send() {
         clients.removeIf(client -> {
             try {
-                client.getOutputStream().write((message("quorum", 1) + route).getBytes(StandardCharsets.UTF_8));
+                client.getOutputStream()
+                        .write((message("quorum", quorum ? 1 : 0) + route).getBytes(StandardCharsets.UTF_8));
                 return false;
             } catch (IOException e) {
                 return true;

@@ -63,7 +63,7 @@ record JdbcSequence(TestPool pool, boolean commitTable, boolean serverPrepared, 
             }
             loans.add(events);
         }
-        TestPool pool = JdbcStep.pick(random, List.of(TestPool.values()));
+        TestPool pool = JdbcStep.pick(random, List.of(TestPool.NONE, TestPool.HIKARI, TestPool.TOMCAT, TestPool.DBCP2));
         return new JdbcSequence(pool, pool != TestPool.NONE && random.nextInt(3) > 0, random.nextBoolean(), loans);
     }
 }

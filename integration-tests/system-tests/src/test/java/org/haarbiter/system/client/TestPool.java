@@ -1,5 +1,6 @@
 package org.haarbiter.system.client;
 
+import com.alibaba.druid.pool.DruidDataSource;
 import com.zaxxer.hikari.HikariDataSource;
 import java.sql.DriverManager;
 import java.sql.SQLException;
@@ -13,7 +14,8 @@ enum TestPool {
     NONE,
     HIKARI,
     TOMCAT,
-    DBCP2;
+    DBCP2,
+    DRUID;
 
     /** A pool, and the way to close it. */
     record Opened(DataSource source, Closer closer) implements AutoCloseable {
@@ -46,6 +48,12 @@ enum TestPool {
                 pool.setMaxIdle(1);
                 pool.setMaxActive(1);
                 yield new Opened(pool, () -> pool.close(true));
+            }
+            case DRUID -> {
+                DruidDataSource pool = new DruidDataSource();
+                pool.setUrl(url);
+                pool.setMaxActive(1);
+                yield new Opened(pool, pool::close);
             }
             case DBCP2 -> {
                 BasicDataSource pool = new BasicDataSource();
