@@ -206,7 +206,7 @@ abstract class ClientContract {
                         while (running.get()) {
                             try (Connection connection = source.getConnection()) {
                                 execute(connection, "CALL nothing()");
-                                execute(connection, "SET @lock = GET_LOCK(UUID(), 0)");
+                                execute(connection, "SET @lock = GET_LOCK(MD5(RAND()), 0)");
                                 connection.setAutoCommit(false);
                                 insert(connection);
                                 connection.commit();
