@@ -1,6 +1,7 @@
 package org.haarbiter.testkit;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -9,6 +10,21 @@ import org.junit.jupiter.api.io.TempDir;
 
 class ChildProcessTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+    @Test
+    void startRequestForARunningProcessIsDropped(@TempDir Path directory) throws IOException {
+        Path request = directory.resolve("request");
+        try (ChildProcess process = new ChildProcess(
+                "sleep",
+                Host.local(),
+                List.of("sleep", "120"),
+                directory.resolve("log"),
+                new ChildProcess.Supervision(16, request))) {
+            process.start();
+            Files.createFile(request);
+            Polling.await("the request is dropped", TIMEOUT).until(() -> Files.notExists(request));
+        }
+    }
 
     @Test
     void closeKillsDescendants(@TempDir Path directory) throws IOException {
