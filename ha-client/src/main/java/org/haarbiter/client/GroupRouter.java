@@ -1,5 +1,7 @@
 package org.haarbiter.client;
 
+import java.util.HashSet;
+import java.net.InetSocketAddress;
 import java.lang.System.Logger.Level;
 import java.sql.SQLException;
 import java.sql.SQLTransientConnectionException;
@@ -63,6 +65,9 @@ final class GroupRouter {
 
     /** By the URL's host, the number of the reader that is next. */
     private final Map<String, Integer> turns = new HashMap<>();
+
+    /** The readers that have been probed since they were last offered. */
+    private final Set<InetSocketAddress> probedReaders = new HashSet<>();
 
     // The last routes for which a probe has started, and has succeeded.
     private @Nullable PrimaryRoute probed;
@@ -134,11 +139,24 @@ final class GroupRouter {
         if (readers != null) {
             if (readers.stream().noneMatch(socket::leadsTo)
                     && route.reads.healthy.stream().noneMatch(socket::leadsTo)) {
-                socket.abandon();
+                closeIfLost(socket);
+            } else {
+                probedReaders.remove(socket.address);
             }
         } else if (route.state == PrimaryRoute.State.SEALING
                 || (route.state != PrimaryRoute.State.DRAINING && !socket.leadsTo(route.primary))) {
             socket.abandon();
+        }
+    }
+
+    /** Probes once until the server is offered again, because it counts the probe towards max_connect_errors. */
+    private void closeIfLost(RoutedSocket reader) {
+        InetSocketAddress address = reader.address;
+        if (!reader.isClosed() && probedReaders.add(address)) {
+            new ReaderProbe(address, () -> sockets().stream()
+                            .filter(socket -> socket.address.equals(address) && socket.isForReads())
+                            .forEach(RoutedSocket::abandon))
+                    .start();
         }
     }
 
@@ -285,6 +303,7 @@ final class GroupRouter {
     void register(RoutedSocket socket, @Nullable PrimaryRoute seen) {
         boolean unchanged = locked(() -> {
             enforced = seen == null ? null : enforced;
+            probedReaders.remove(socket.address);
             return confirmedRoute() == seen && sockets.add(socket);
         });
         if (!unchanged) {

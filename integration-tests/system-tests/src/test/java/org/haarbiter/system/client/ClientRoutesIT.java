@@ -189,6 +189,25 @@ class ClientRoutesIT {
     }
 
     @Test
+    void readerKeepsItsSessionWhileItsReplicaHasNoAgent() throws Exception {
+        String readUrl = url().replace(GROUP + "-rw", GROUP + "-ro");
+        List<String> replicas = awaitReaders(readUrl);
+        try (Connection reader = DriverManager.getConnection(readUrl);
+                Statement statement = reader.createStatement()) {
+            String replica = serverOf(reader);
+            cluster.agent(replica).freeze();
+            try {
+                Polling.await("its exclusion", TIMEOUT).until(() -> !serversOf(readUrl).contains(replica));
+                // Longer than the client takes to close the connection to a lost server.
+                statement.execute("DO SLEEP(4)");
+                assertThat(serverOf(reader)).isEqualTo(replica).isIn(replicas);
+            } finally {
+                cluster.agent(replica).thaw();
+            }
+        }
+    }
+
+    @Test
     void trafficClassReachesItsMemberAndItsPoolMovesWithIt() throws Exception {
         List<String> replicas = awaitReaders(url().replace(GROUP + "-rw", GROUP + "-ro"));
         try (HaDataSource pool = pool(url().replace(GROUP + "-rw", "reports"))) {
