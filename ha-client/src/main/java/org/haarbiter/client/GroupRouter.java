@@ -1,13 +1,13 @@
 package org.haarbiter.client;
 
-import java.util.HashSet;
-import java.net.InetSocketAddress;
 import java.lang.System.Logger.Level;
+import java.net.InetSocketAddress;
 import java.sql.SQLException;
 import java.sql.SQLTransientConnectionException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -153,9 +153,11 @@ final class GroupRouter {
     private void closeIfLost(RoutedSocket reader) {
         InetSocketAddress address = reader.address;
         if (!reader.isClosed() && probedReaders.add(address)) {
-            new ReaderProbe(address, () -> sockets().stream()
-                            .filter(socket -> socket.address.equals(address) && socket.isForReads())
-                            .forEach(RoutedSocket::abandon))
+            new ReaderProbe(
+                            address,
+                            () -> sockets().stream()
+                                    .filter(socket -> socket.address.equals(address) && socket.isForReads())
+                                    .forEach(RoutedSocket::abandon))
                     .start();
         }
     }

@@ -197,7 +197,8 @@ class ClientRoutesIT {
             String replica = serverOf(reader);
             cluster.agent(replica).freeze();
             try {
-                Polling.await("its exclusion", TIMEOUT).until(() -> !serversOf(readUrl).contains(replica));
+                Polling.await("its exclusion", TIMEOUT)
+                        .until(() -> !serversOf(readUrl).contains(replica));
                 // Longer than the client takes to close the connection to a lost server.
                 statement.execute("DO SLEEP(4)");
                 assertThat(serverOf(reader)).isEqualTo(replica).isIn(replicas);
