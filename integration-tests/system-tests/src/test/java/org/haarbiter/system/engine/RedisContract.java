@@ -909,7 +909,10 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         EngineNode<RedisServer> replica = nodes.get(1);
         primary.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
         primary.server.configSet("repl-backlog-size", "1mb");
-        primary.server.configSet("client-output-buffer-limit", "replica 4mb 0 0");
+        // Redis 8 first buffers the writes on the replica, up to the replica's own limit.
+        for (EngineNode<RedisServer> node : List.of(primary, replica)) {
+            node.server.configSet("client-output-buffer-limit", "replica 4mb 0 0");
+        }
         // A snapshot takes a second for each key, so the buffer overflows first.
         primary.server.configSet("rdb-key-save-delay", "1000000");
         try (Jedis root = primary.server.connect(TestAccount.ROOT)) {
