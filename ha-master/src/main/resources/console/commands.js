@@ -77,7 +77,7 @@ export const COMMANDS = {
   'end-downtime': {title: 'End downtime', description: 'Returns the replica to normal operation.', hactl: subject => ['downtime', subject.group, subject.member, '--end']},
   fence: {title: 'Fence', description: "Takes the replica out of service: it stops replicating and is not promoted until you unfence it.", dangerous: true, expectedEpoch: true, hactl: withSubject('fence')},
   unfence: {title: 'Unfence', description: "The replica resumes replication once its history is verified to be contained in the primary's.", hactl: withSubject('unfence')},
-  rebuild: {title: 'Rebuild', description: "Replaces this member's data with a clone of another member. Errant transactions are exported to a file first.", dangerous: true, expectedEpoch: true, hactl: withSubject('rebuild')},
+  rebuild: {title: 'Rebuild', description: "Replaces this member's data with a clone of another member. Errant transactions are exported to a file first, unless its binary logs no longer have them.", dangerous: true, expectedEpoch: true, hactl: withSubject('rebuild')},
   evacuate: {title: 'Evacuate', moves: 'here', ...SITE_MOVE, hactl: (subject, {parallel}) => ['evacuate', subject.site, '--parallel', parallel]},
   failback: {title: 'Fail back', moves: 'left', ...SITE_MOVE, hactl: (subject, {parallel}) => ['failback', subject.site, '--parallel', parallel]},
   'stop-evacuation': {title: 'Stop', hactl: withSubject('evacuate', '--stop')},

@@ -59,6 +59,8 @@ public record MemberView(
      * @param transactionsToApply the number of received but unapplied transactions, which a promotion waits for; null
      *     if unknown
      * @param lagMillis the member's lag; null if unknown
+     * @param purgedErrant the errant transactions that the member's binary logs no longer have, so that a rebuild
+     *     cannot save them; empty for none
      */
     public record Replication(
             String source,
@@ -68,7 +70,8 @@ public record MemberView(
             String applied,
             @Nullable Long transactionsBehind,
             @Nullable Long transactionsToApply,
-            @Nullable Long lagMillis) {}
+            @Nullable Long lagMillis,
+            String purgedErrant) {}
 
     /**
      * The member's writability, lease and acks.

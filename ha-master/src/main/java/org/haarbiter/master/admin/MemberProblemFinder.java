@@ -95,6 +95,16 @@ final class MemberProblemFinder {
             found = new ArrayList<>(found);
             found.add(rebuildFailedProblem(member, rebuild));
         }
+        if (recorded != null && recorded.rebuildFailure() != null) {
+            found = new ArrayList<>(found);
+            found.add(Remedy.run("To repeat it", "rebuild " + name + " " + member)
+                    .precededBy("Fix the cause, or keep the member's data with 'hactl unfence'.")
+                    .problem(
+                            ProblemCode.REBUILD_FAILED,
+                            Severity.WARNING,
+                            Problem.withPeriod("The rebuild could not start, and the member stays fenced: "
+                                    + recorded.rebuildFailure())));
+        }
         boolean onlyObserved = AdoptionCheck.isObserved(snapshot);
         return Views.worstFirst(found.stream()
                 // The agent of a new member changes these settings itself.
@@ -559,7 +569,14 @@ final class MemberProblemFinder {
                             + "). The agent has been instructed to change it.",
                     "If this persists, check the agent's log."));
         } else if (!report.receiving() && isMissingPurged(lastReport)) {
-            found.add(purgedProblem(primary, report.member()));
+            Position errant = errantTransactions(lastReport);
+            Problem purged = purgedProblem(primary, report.member());
+            // The leader marks only a replica without errant transactions as out of sync, which a rebuild requires.
+            found.add(
+                    errant == null || errant.isEmpty()
+                            ? purged
+                            : fenceAndRebuild("To rebuild the member", report.member())
+                                    .problem(purged.code(), purged.severity(), purged.message()));
         } else if (!report.receiving()) {
             found.add(Problem.warning(
                     ProblemCode.REPLICATION_RECEIVER_STOPPED,
@@ -592,13 +609,12 @@ final class MemberProblemFinder {
         Position errant = errantTransactions(lastReport);
         if (errant != null && !errant.isEmpty()) {
             OptionalLong count = errant.sizeOfDifference();
-            found.add(Problem.warning(
+            found.add(fenceAndRebuild("To drop them", report.member())
+                    .problem(
                             ProblemCode.ERRANT_TRANSACTIONS,
+                            Severity.WARNING,
                             "The replica has " + (count.orElse(0) > 1 ? count.getAsLong() + " " : "") + "errant "
-                                    + report.protocol().unit() + " that " + primary + " lacks: " + errant + ".",
-                            "To drop them, run 'hactl fence " + name + " " + report.member()
-                                    + " --reason ...', then 'hactl rebuild' and 'hactl unfence'.")
-                    .withCommand("fence " + name + " " + report.member()));
+                                    + report.protocol().unit() + " that " + primary + " lacks: " + errant + "."));
         }
         if (!lastReport.data().isComplete()) {
             found.add(Problem.warning(
@@ -747,6 +763,15 @@ final class MemberProblemFinder {
                         "")
                 : rebuildRemedy("To save them and rebuild the member", report.member())
                         .problem(ProblemCode.ERRANT_TRANSACTIONS, Severity.WARNING, message + " It stays fenced.");
+    }
+
+    /** The remedy for a member that needs a rebuild, but still counts as a replica. */
+    private Remedy fenceAndRebuild(String purpose, String member) {
+        String command = "fence " + name + " " + member;
+        return new Remedy(
+                purpose + ", run 'hactl fence " + name + " " + member
+                        + " --reason ...', then 'hactl rebuild' and 'hactl unfence'.",
+                command);
     }
 
     /** The remedy for a member that needs a rebuild, which depends on the group's policy. */

@@ -85,7 +85,8 @@ final class MemberViewBuilder {
                                 lastReport.received().transactions()
                                         - lastReport.applied().transactions()),
                         // The last lag of an unresponsive server is stale.
-                        fresh && report.state().acceptsCommands() ? Views.nullIfUnknown(report.lagMillis()) : null),
+                        fresh && report.state().acceptsCommands() ? Views.nullIfUnknown(report.lagMillis()) : null,
+                        purgedErrant(lastReport)),
                 new MemberView.Agent(
                         Views.millis(snapshot.nowNanos() - lastReport.arrivedNanos()),
                         recorded == null ? report.electable() : EligibilityCheck.isElectable(snapshot, recorded),
@@ -104,6 +105,13 @@ final class MemberViewBuilder {
                         report.virtualIps().addresses(),
                         fresh && report.virtualIps().held()),
                 problemFinder.find(member, recorded, role));
+    }
+
+    private String purgedErrant(ReceivedReport lastReport) {
+        ReceivedReport primary = reports.get(observed.primary());
+        return group == null || primary == null
+                ? ""
+                : lastReport.purgedErrant(primary, group).abbreviated();
     }
 
     private String ackRole(@Nullable Member recorded, String role) {
@@ -129,7 +137,7 @@ final class MemberViewBuilder {
                 "",
                 new MemberView.Writes(
                         false, 0, 0, 0, observed.leaseRemainingMillis(member), null, 0, ackRole(recorded, role)),
-                new MemberView.Replication("", false, false, "", "", null, null, null),
+                new MemberView.Replication("", false, false, "", "", null, null, null, ""),
                 new MemberView.Agent(null, recorded != null && recorded.electable(), "", null),
                 new MemberView.VirtualIps(List.of(), false),
                 problemFinder.find(member, recorded, role));

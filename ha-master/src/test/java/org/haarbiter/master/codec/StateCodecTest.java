@@ -235,6 +235,7 @@ class StateCodecTest {
                 new MemberEntries.LossRevealed("g", 1, "b", "evidence", 6),
                 new MemberEntries.ServerKilled("g", "b", 5, KillReason.DRILL, "a drill", 6),
                 new MemberEntries.MemberUnfenced("g", "b", "me", "a new disk", 6),
+                new MemberEntries.RebuildFailed("g", 1, "b", "mysqlbinlog is missing", 6),
                 new SwitchEntries.SwitchoverScheduled("g", new OperatorOverrides.Scheduled("b", 9, "me", "tonight"), 6),
                 new SwitchEntries.SwitchoverUnscheduled("g", 9, "me", "another night", 6),
                 new SwitchEntries.SwitchoverScheduled(

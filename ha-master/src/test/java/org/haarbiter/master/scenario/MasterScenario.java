@@ -240,6 +240,7 @@ final class MasterScenario {
                 submit(
                         requireLeader(line),
                         new AdminCommand.Fence(GROUP, line.argument(0, "member"), 0, "ann", "its disk is replaced"));
+            case "saved" -> printSaved(line);
             case "unfence" ->
                 submit(
                         requireLeader(line),
@@ -1279,6 +1280,15 @@ final class MasterScenario {
                                                 : " (peer lease not enabled yet)"))
                 + (task == null || task.action() == Action.PLAN ? "" : ", task " + task.action())
                 + " (" + goal.reason() + ")";
+    }
+
+    /** Prints the position beyond which a member's transactions are saved before its rebuild. */
+    private void printSaved(ScenarioLine line) {
+        Goal goal = requireLeader(line).goal(GROUP, line.argument(0, "member"));
+        print(
+                goal != null && goal.target() instanceof RoleGoal.Rebuild rebuild
+                        ? "saves what is beyond " + rebuild.primaryPosition()
+                        : "no rebuild");
     }
 
     private static String describeEntry(LogEntry proposal) {

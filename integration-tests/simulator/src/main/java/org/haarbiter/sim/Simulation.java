@@ -594,6 +594,10 @@ public final class Simulation {
                     world.command(new AdminCommand.Unfence(group.name, member, "operator", "the faults are over"));
                 }
                 if (committed != null) {
+                    committed.members().values().stream()
+                            .filter(member -> member.rebuildFailure() != null)
+                            .forEach(member -> world.command(new AdminCommand.Rebuild(
+                                    group.name, member.name(), null, 0, "operator", "the faults are over")));
                     group.servers.stream()
                             .filter(server -> !committed.isAccepted(server.name))
                             .forEach(server -> world.command(new AdminCommand.AcceptMember(

@@ -228,6 +228,16 @@ final class MutantCatalog {
                     "earlier.plus(loss)",
                     "loss"),
             scenarioMutant(
+                    "an automatic rebuild erases errant transactions that it cannot save",
+                    master("rules/goals/GoalPlanner"),
+                    "confirmed && !lastReport.purgedErrant(primary, group).isEmpty()",
+                    "!lastReport.purgedErrant(primary, group).isEmpty()"),
+            scenarioMutant(
+                    "a member joins with its old data after its rebuild has failed",
+                    master("rules/membership/MemberJoinRule"),
+                    "loggedMember.rebuildFailure() != null",
+                    "group.epoch() < 0"),
+            scenarioMutant(
                     "the leader grants a longer lease than it waits for",
                     master("observed/LeaseLedger"),
                     "arrivedNanos - shortenedNanos",

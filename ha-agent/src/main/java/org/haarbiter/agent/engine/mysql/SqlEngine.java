@@ -262,7 +262,7 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
         return status.applierRunning()
                 ? " are received but not yet applied: retry later"
                 : " are received, but the applier thread is stopped: fix and start it, or discard them permanently with "
-                        + resetSql + "; the rebuild then continues";
+                        + resetSql + "; then repeat the rebuild";
     }
 
     @Override

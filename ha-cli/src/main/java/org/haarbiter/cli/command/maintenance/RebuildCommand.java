@@ -66,7 +66,12 @@ public final class RebuildCommand extends MutatingCommand {
     protected int run(AdminClient client) throws CliException {
         checkReason();
         checkWaitTimeout(waitTimeoutSeconds, 604_800);
-        confirmation.require(hactl(), "All data of " + member + " will be replaced with the donor's.", member);
+        if (!confirmation.isGiven()) {
+            confirmation.require(
+                    hactl(),
+                    "All data of " + member + " will be replaced with the donor's." + describeUnsaved(client),
+                    member);
+        }
         send(client, new AdminCommand.Rebuild(group, member, donor, 0, user(), reason()));
         return wait ? awaitCompletion(client) : ExitCode.OK;
     }
@@ -89,6 +94,17 @@ public final class RebuildCommand extends MutatingCommand {
                         .orElse("Waiting for the member's agent.");
     }
 
+    private String describeUnsaved(AdminClient client) throws CliException {
+        return fetchGroup(client, group).members().stream()
+                .filter(m -> m.name().equals(member))
+                .map(m -> m.replication().purgedErrant())
+                .filter(purged -> !purged.isEmpty())
+                .map(purged -> " Its errant transactions " + purged
+                        + " cannot be saved, because its binary logs no longer have them.")
+                .findFirst()
+                .orElse("");
+    }
+
     private int awaitCompletion(AdminClient client) throws CliException {
         long deadline = System.nanoTime() + waitTimeoutSeconds * 1_000_000_000L;
         String lastProgress = "";
@@ -104,6 +120,11 @@ public final class RebuildCommand extends MutatingCommand {
                     out().println(member + " replicates from " + view.primary());
                 }
                 return ExitCode.OK;
+            }
+            for (Problem problem : memberView.problems()) {
+                if (problem.code() == ProblemCode.REBUILD_FAILED) {
+                    throw new CliException(ExitCode.REJECTED, problem.text());
+                }
             }
             String progress = describeProgress(memberView.problems());
             if (!hactl().isMachineOutput() && !progress.equals(lastProgress)) {

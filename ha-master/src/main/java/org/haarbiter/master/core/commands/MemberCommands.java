@@ -19,6 +19,7 @@ import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.acks.SyncSetPlanner;
 import org.haarbiter.master.core.rules.goals.GoalPlanner;
+import org.haarbiter.master.core.rules.membership.RebuildRules;
 import org.haarbiter.master.core.rules.switchover.SwitchoverInitiator;
 import org.haarbiter.master.core.rules.verdict.CommandOutcome;
 import org.haarbiter.master.core.state.FleetEntries;
@@ -36,6 +37,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Validates commands on members: fence, unfence, downtime, rebuild and removal. */
 final class MemberCommands {
+    private static final String NOT_SAVED = "errant_not_saved";
+
     private MemberCommands() {}
 
     /** Also valid while the log is outdated: the primary may have joined after the backup. */
@@ -224,7 +227,8 @@ final class MemberCommands {
         if (!group.members().containsKey(command.member())) {
             return SwitchoverInitiator.rejectUnknownMember(group, command.member());
         }
-        return group.isOutOfService(command.member())
+        boolean rebuildFailed = group.member(command.member()).rebuildFailure() != null;
+        return group.isOutOfService(command.member()) || rebuildFailed
                 ? CommandOutcome.accepted(
                         new MemberEntries.MemberUnfenced(
                                 group.name(),
@@ -232,7 +236,8 @@ final class MemberCommands {
                                 command.actor(),
                                 command.reason(),
                                 snapshot.timestampMillis()),
-                        command.member() + " may return to service once it is verified to have no errant transactions")
+                        command.member() + " may return to service once it is verified to have no errant transactions"
+                                + (rebuildFailed ? "; its rebuild has failed, so it keeps its data" : ""))
                 : CommandOutcome.rejected(
                         command.member() + " of group '" + group.name() + "' is not fenced by an operator (hactl why "
                                 + group.name() + " shows why it is out of sync)");
@@ -338,12 +343,22 @@ final class MemberCommands {
         }
         List<String> donors = GoalPlanner.donorsFor(command.member(), group, snapshot.reports()).stream()
                 .map(Member::name)
+                .filter(name -> !RebuildRules.hasErrantTransactions(snapshot, name))
                 .toList();
+        if (command.donor() != null
+                && group.members().containsKey(command.donor())
+                && RebuildRules.hasErrantTransactions(snapshot, command.donor())) {
+            return CommandOutcome.rejected(command.donor()
+                    + " cannot be the donor: the copy would have its errant transactions (available donors: "
+                    + (donors.isEmpty() ? "none" : String.join(", ", donors)) + ")");
+        }
         String donor = command.donor() != null ? command.donor() : donors.isEmpty() ? null : donors.get(0);
         if (donor == null || !donors.contains(donor)) {
             for (Member other : GoalPlanner.donors(group, snapshot.reports())) {
                 ReceivedReport otherReport = snapshot.reportOf(other.name());
-                if (otherReport != null && (donor == null || donor.equals(other.name()))) {
+                if (otherReport != null
+                        && !RebuildRules.hasErrantTransactions(snapshot, other.name())
+                        && (donor == null || donor.equals(other.name()))) {
                     return CommandOutcome.rejected(command.member() + " runs version "
                             + lastReport.report().version()
                             + " and cannot use the data files of " + other.name() + ", which runs "
@@ -376,6 +391,8 @@ final class MemberCommands {
                             snapshot.timestampMillis()),
                     command.member() + " will get the group's settings, and then a copy of the data");
         }
+        SortedMap<String, String> evidence = errantTransactions(snapshot, group, lastReport);
+        String unsaved = evidence.get(NOT_SAVED);
         return CommandOutcome.accepted(
                 new MemberEntries.RebuildStarted(
                         group.name(),
@@ -386,9 +403,13 @@ final class MemberCommands {
                         null,
                         command.actor(),
                         command.reason(),
-                        errantTransactions(snapshot, group, lastReport),
+                        evidence,
                         snapshot.timestampMillis()),
-                command.member() + " will be rebuilt from " + donor);
+                command.member() + " will be rebuilt from " + donor
+                        + (unsaved == null
+                                ? ""
+                                : "; its binary logs no longer have the errant transactions " + unsaved
+                                        + ", which cannot be saved"));
     }
 
     /**
@@ -414,6 +435,9 @@ final class MemberCommands {
                     "unknown: its position does not identify its data after a log reset or an interrupted rebuild");
         } else if (!errant.isEmpty()) {
             evidence.put("errant_transactions", errant.abbreviated());
+            if (primary != null && !lastReport.purgedErrant(primary, group).isEmpty()) {
+                evidence.put(NOT_SAVED, lastReport.purgedErrant(primary, group).abbreviated());
+            }
             errant.sizeOfDifference()
                     .ifPresent(count -> evidence.put("errant_transaction_count", Long.toString(count)));
             evidence.put(

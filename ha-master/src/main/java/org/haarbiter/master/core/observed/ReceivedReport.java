@@ -71,6 +71,15 @@ public record ReceivedReport(
         return extra.isEmpty() ? applied.conflictsWith(shared) : extra;
     }
 
+    /** The errant transactions that are no longer in this member's binary logs, so that a rebuild cannot save them. */
+    public Position purgedErrant(ReceivedReport primary, Group group) {
+        if (purged.isEmpty() || report.protocol() != primary.report.protocol()) {
+            return report.protocol().parse("");
+        }
+        Position fork = group.reusedBeyond(report.member());
+        return purged.minus(fork == null ? primary.logged() : fork.intersect(primary.received));
+    }
+
     /** Tells an operator why this member is {@link ServerState#DEAD}. */
     public String describeExit() {
         return report.server().cause() == StateCause.SHUTDOWN

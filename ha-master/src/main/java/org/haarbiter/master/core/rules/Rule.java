@@ -86,7 +86,7 @@ public enum Rule {
             "In a switch of a Redis Cluster shard, a replica requests its election, one shard at a time. The election is forced only if the primary's process has exited; during a slot migration, not before the node timeout. It skips the vote only if an operator accepts data loss.",
             ShardRules::checkElection),
     REBUILD_STOPPED(
-            "An automatic rebuild is stopped if it fails, and by a switch, a pause, a freeze or a downtime. Its slot is free once its agent transfers no more data.",
+            "An automatic rebuild is stopped if it fails, and by a switch, a pause, a freeze or a downtime. Its slot is free once its agent transfers no more data. An operator's rebuild fails if it keeps failing before it has replaced any data.",
             Scope.NOT_SHARDS,
             RebuildRules::checkStop),
 

@@ -15,6 +15,8 @@ import org.jspecify.annotations.Nullable;
  * @param status the member's relation to the current primary
  * @param donor the member from which this one is rebuilt, until it replicates again; null if no rebuild is pending
  * @param autoRebuild null unless the leader has started a rebuild since the member was last in sync
+ * @param rebuildFailure why an operator's rebuild could not start; null if none has failed. The member keeps the data
+ *     that the operator wanted replaced, so it does not join until it is rebuilt or unfenced
  * @param ackRole whether the member acknowledges commits while it is an in-sync replica
  * @param addition null unless the member was added after the adoption, and has not been a replica yet
  */
@@ -27,6 +29,7 @@ public record Member(
         MembershipStatus status,
         @Nullable String donor,
         @Nullable AutoRebuild autoRebuild,
+        @Nullable String rebuildFailure,
         AckRole ackRole,
         @Nullable Addition addition) {
 
@@ -39,7 +42,7 @@ public record Member(
             boolean electable,
             MembershipStatus status,
             @Nullable String donor) {
-        this(name, site, address, serverId, electable, status, donor, null, AckRole.SYNC, null);
+        this(name, site, address, serverId, electable, status, donor, null, null, AckRole.SYNC, null);
     }
 
     /** The member as its agent reports it. */
@@ -58,13 +61,15 @@ public record Member(
                 newStatus,
                 newStatus == MembershipStatus.OUT_OF_SYNC ? donor : null,
                 newStatus == MembershipStatus.OUT_OF_SYNC ? autoRebuild : null,
+                newStatus == MembershipStatus.OUT_OF_SYNC ? rebuildFailure : null,
                 ackRole,
                 newStatus == MembershipStatus.OUT_OF_SYNC ? addition : null);
     }
 
     /** This member with another role. */
     public Member withAckRole(AckRole role) {
-        return new Member(name, site, address, serverId, electable, status, donor, autoRebuild, role, addition);
+        return new Member(
+                name, site, address, serverId, electable, status, donor, autoRebuild, rebuildFailure, role, addition);
     }
 
     /** This member at the site and address of its earlier record. */
@@ -78,13 +83,25 @@ public record Member(
                 status,
                 donor,
                 autoRebuild,
+                rebuildFailure,
                 ackRole,
                 addition);
     }
 
     /** This member at another address. */
     public Member withAddress(HostPort newAddress) {
-        return new Member(name, site, newAddress, serverId, electable, status, donor, autoRebuild, ackRole, addition);
+        return new Member(
+                name,
+                site,
+                newAddress,
+                serverId,
+                electable,
+                status,
+                donor,
+                autoRebuild,
+                rebuildFailure,
+                ackRole,
+                addition);
     }
 
     /** This member as a new one, without a rebuild. */
@@ -96,6 +113,7 @@ public record Member(
                 serverId,
                 electable,
                 MembershipStatus.OUT_OF_SYNC,
+                null,
                 null,
                 null,
                 ackRole,
@@ -117,12 +135,23 @@ public record Member(
                 status,
                 rebuild.stage() == AutoRebuild.Stage.ENDED ? null : rebuild.donor(),
                 rebuild,
+                null,
                 ackRole,
                 addition);
     }
 
     /** This member with a rebuild that has no limits. It replaces an automatic one. */
     Member withDonor(String newDonor) {
-        return new Member(name, site, address, serverId, electable, status, newDonor, null, ackRole, addition);
+        return new Member(name, site, address, serverId, electable, status, newDonor, null, null, ackRole, addition);
+    }
+
+    /** This member without an operator's rebuild, and with this {@link #rebuildFailure}. */
+    Member withRebuildFailure(@Nullable String failure) {
+        return new Member(name, site, address, serverId, electable, status, null, null, failure, ackRole, addition);
+    }
+
+    /** True if its agent may be copying a donor's data. It may have begun again just before its rebuild was failed. */
+    boolean mayBeCopying() {
+        return donor != null || rebuildFailure != null;
     }
 }

@@ -567,6 +567,21 @@ public final class MemberEntries {
         }
     }
 
+    /** An operator's rebuild could not start. The member stays fenced. */
+    @LogEntry.Kind("rebuild-failed")
+    public record RebuildFailed(String group, long epoch, String member, String cause, long timestampMillis)
+            implements AtEpoch {
+        @Override
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            Member known = current.members().get(member);
+            if (known == null || known.donor() == null || known.autoRebuild() != null) {
+                return null;
+            }
+            String message = "the rebuild of " + member + " has failed: " + cause;
+            return GroupChange.of(current.withMember(known.withRebuildFailure(cause)), message, "member", member);
+        }
+    }
+
     /** A stopped automatic rebuild releases its slot. Applies in any phase. */
     @LogEntry.Kind("rebuild-ended")
     public record RebuildEnded(String group, long epoch, String member, String evidence, long timestampMillis)
@@ -616,10 +631,13 @@ public final class MemberEntries {
             implements OfGroup {
         @Override
         public @Nullable GroupChange change(Group current, ClusterState state, long index) {
-            if (!current.isOutOfService(member)) {
+            Member known = current.members().get(member);
+            boolean rebuildFailed = known != null && known.rebuildFailure() != null;
+            if (!current.isOutOfService(member) && !rebuildFailed) {
                 return null;
             }
             Group next = current.withOverrides(current.maintenance().overrides().withFenced(member, null));
+            next = rebuildFailed ? next.withMember(current.member(member).withRebuildFailure(null)) : next;
             return GroupChange.of(next, member + " may return to service: " + reason, "member", member)
                     .by(actor);
         }

@@ -440,7 +440,7 @@ public final class SwitchEntries {
             WriterHistory history = current.history().writerHistory();
             if (current.protocol().gtidBased()) {
                 List<String> rebuilding = current.members().values().stream()
-                        .filter(member -> member.donor() != null)
+                        .filter(Member::mayBeCopying)
                         .map(Member::name)
                         .toList();
                 history = history.withForks(leftBehind, rebuilding, candidate, writerId, target, current.protocol());
@@ -458,7 +458,7 @@ public final class SwitchEntries {
             return candidate.equals(current.primary())
                     && hasAllCopies(current)
                     && current.history().writerHistory().divergenceOf(member).mayHaveErrant()
-                    && current.member(member).donor() == null;
+                    && !current.member(member).mayBeCopying();
         }
 
         /**

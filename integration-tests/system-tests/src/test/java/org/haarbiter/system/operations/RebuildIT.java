@@ -6,6 +6,8 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.ResultSet;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -142,6 +144,96 @@ class RebuildIT {
                 .until(
                         () -> HactlRunner.capture(cluster, args.toArray(String[]::new)),
                         result -> result.exitCode() == 0);
+    }
+
+    /** The first rebuild cannot save anything, because a file is in the way of its directory. */
+    @ParameterizedTest
+    @EnumSource(
+            value = TestClusterSpec.Engine.class,
+            names = {"MARIADB", "MYSQL"})
+    void rebuildEndsAlthoughErrantTransactionsCannotBeSaved(TestClusterSpec.Engine engine) throws Exception {
+        Path workDir = WorkDirectories.create("ha-arbiter-purged-");
+        System.out.println(engine + ": logs are kept in " + workDir + " if this fails");
+        try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(engine, workDir, false)
+                .withOneMaster()
+                .withMembers(MEMBERS)
+                .withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
+            GroupView group = cluster.recover(TIMEOUT);
+            SqlServer primary = cluster.awaitSteady(TIMEOUT);
+            SqlServer replica = replicas(cluster, group).get(0);
+            primary.executeAsRoot("INSERT INTO app.writes VALUES (1)");
+            awaitSameRows(replica, primary);
+            runCommand(cluster, "fence", replica);
+            cluster.api()
+                    .await(
+                            TestCluster.GROUP,
+                            "has sealed the replica",
+                            TIMEOUT,
+                            g -> member(g, replica).writes().sealedEpoch() == g.epoch());
+            writeLocally(replica, "INSERT INTO app.writes VALUES (700001)");
+            purgeLogs(replica);
+            writeLocally(replica, "INSERT INTO app.writes VALUES (700002)");
+            String[] rebuild = {
+                "rebuild", TestCluster.GROUP, replica.name(), "--from", primary.name(), "--reason", "test"
+            };
+            Polling.await("the confirmation names what is lost", TIMEOUT)
+                    .untilAsserted(() -> assertThat(
+                                    HactlRunner.capture(cluster, rebuild).err())
+                            .containsPattern("Its errant transactions [-0-9a-f:]+ cannot be saved"));
+
+            Path obstacle = Files.createFile(errantDirectory(workDir, replica));
+            String[] confirmed =
+                    Stream.concat(Stream.of(rebuild), Stream.of("--yes")).toArray(String[]::new);
+            CommandOutput failed = Polling.await("the rebuild is accepted", TIMEOUT)
+                    .until(
+                            () -> HactlRunner.capture(cluster, confirmed),
+                            result -> !result.err().contains("rejected"));
+            assertThat(failed.exitCode()).as(failed.combined()).isNotZero();
+            assertThat(failed.out()).contains("cannot be saved");
+            assertThat(failed.err()).contains("The rebuild could not start", obstacle.toString());
+
+            Files.delete(obstacle);
+            runCommand(cluster, "rebuild", replica, "--from", primary.name(), "--yes", "--no-wait");
+            runCommand(cluster, "unfence", replica);
+            cluster.api().await(TestCluster.GROUP, "has recovered", TIMEOUT, g -> ArbiterApi.isRecovered(g, MEMBERS));
+            awaitSameRows(replica, primary);
+            assertThat(savedErrantTransactions(workDir, replica))
+                    .contains("@1=700002")
+                    .doesNotContain("@1=700001");
+        }
+        WorkDirectories.delete(workDir);
+    }
+
+    private static List<SqlServer> replicas(TestCluster cluster, GroupView group) {
+        return group.members().stream()
+                .filter(m -> m.role().equals("replica"))
+                .map(m -> cluster.server(m.name()))
+                .toList();
+    }
+
+    private static void writeLocally(SqlServer replica, String sql) throws Exception {
+        if (replica.queryAsRoot("SELECT VERSION()").contains("MariaDB")) {
+            replica.executeAsRoot(sql);
+        } else {
+            replica.executeAsRoot("SET GLOBAL super_read_only=0", sql, "SET GLOBAL super_read_only=1");
+        }
+    }
+
+    /** MariaDB keeps a log until its commits are flushed, and either server one that a replica reads. */
+    private static void purgeLogs(SqlServer server) throws Exception {
+        String oldest = server.queryAsRoot("SHOW BINARY LOGS");
+        server.executeAsRoot("FLUSH LOCAL BINARY LOGS");
+        Polling.await(server + " has purged its logs", TIMEOUT).until(() -> {
+            server.executeAsRoot("PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY");
+            try (Connection root = server.connectAsRoot();
+                    ResultSet logs = root.createStatement().executeQuery("SHOW BINARY LOGS")) {
+                return logs.next() && !logs.getString(1).equals(oldest) && !logs.next();
+            }
+        });
+    }
+
+    private static Path errantDirectory(Path workDir, SqlServer server) {
+        return workDir.resolve("agent-" + server.name()).resolve("state").resolve("errant-transactions");
     }
 
     /**
@@ -288,8 +380,7 @@ class RebuildIT {
     }
 
     static String savedErrantTransactions(Path workDir, SqlServer oldPrimary) throws IOException {
-        Path directory =
-                workDir.resolve("agent-" + oldPrimary.name()).resolve("state").resolve("errant-transactions");
+        Path directory = errantDirectory(workDir, oldPrimary);
         List<Path> files;
         try (Stream<Path> found = Files.list(directory)) {
             files = found.toList();

@@ -385,9 +385,16 @@ public final class GoalPlanner {
             return primary.received().union(lastReport.received()).toString();
         }
         Position fork = group.reusedBeyond(lastReport.report().member());
-        return fork != null && lastReport.report().protocol() == group.protocol() && fork.covers(lastReport.purged())
-                ? fork.intersect(primary.received()).toString()
-                : primary.logged().toString();
+        Position shared =
+                fork != null && lastReport.report().protocol() == group.protocol() && fork.covers(lastReport.purged())
+                        ? fork.intersect(primary.received())
+                        : primary.logged();
+        // Only an operator may give up what cannot be saved. The export of an automatic attempt fails instead.
+        boolean confirmed = group.member(lastReport.report().member()).autoRebuild() == null;
+        return (confirmed && !lastReport.purgedErrant(primary, group).isEmpty()
+                        ? shared.union(lastReport.purged())
+                        : shared)
+                .toString();
     }
 
     /**

@@ -155,6 +155,9 @@ public final class MemberJoinRule {
     }
 
     private @Nullable String checkRebuilt() {
+        if (loggedMember != null && loggedMember.rebuildFailure() != null) {
+            return "the rebuild of " + report.member() + " has failed";
+        }
         if (loggedMember != null && loggedMember.donor() != null && !hasReceivedRebuildGoal(loggedMember)) {
             return report.member() + " is waiting to be rebuilt";
         }

@@ -27,6 +27,7 @@ import org.haarbiter.master.core.state.AutoRebuild;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries.RebuildEnded;
+import org.haarbiter.master.core.state.MemberEntries.RebuildFailed;
 import org.haarbiter.master.core.state.MemberEntries.RebuildStarted;
 import org.haarbiter.master.core.state.MemberEntries.RebuildStopped;
 import org.haarbiter.master.core.state.MembershipStatus;
@@ -36,8 +37,8 @@ import org.haarbiter.master.core.state.policy.RebuildPolicy;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The rules that start and stop automatic rebuilds of MySQL and MariaDB members. They never block, because a member
- * that waits for its rebuild must not delay anything else. Stateless.
+ * The rules that start and stop automatic rebuilds of MySQL and MariaDB members, and end an operator's rebuild that
+ * cannot start. They never block, because a member that waits for its rebuild must not delay anything else. Stateless.
  */
 public final class RebuildRules {
     /**
@@ -208,7 +209,7 @@ public final class RebuildRules {
     private static @Nullable String waitReason(GroupSnapshot snapshot, Member member) {
         Group group = snapshot.adopted();
         for (Member other : group.members().values()) {
-            if (other.donor() != null) {
+            if (occupiesGroup(snapshot, other)) {
                 return other.name() + " is being rebuilt";
             }
         }
@@ -219,6 +220,26 @@ public final class RebuildRules {
         return reason == null && donors(snapshot, member).isEmpty()
                 ? "no member can be its donor (a donor is healthy, runs the same release series, and has neither MyISAM tables that a clone would omit nor errant transactions)"
                 : reason;
+    }
+
+    /**
+     * True if the member's rebuild makes the group's other rebuilds wait. An operator's rebuild lasts until the member
+     * rejoins, which may be never, so it counts only while it transfers data or is about to.
+     */
+    private static boolean occupiesGroup(GroupSnapshot snapshot, Member member) {
+        if (member.donor() == null || member.holdsRebuildSlot()) {
+            return member.holdsRebuildSlot();
+        }
+        ReceivedReport lastReport = snapshot.reportOf(member.name());
+        return snapshot.nanosSinceHeartbeat(member.name()) < stallNanos(snapshot)
+                && (lastReport == null
+                        || lastReport.data().isTransferring()
+                        || idleNanos(snapshot, lastReport) < stallNanos(snapshot));
+    }
+
+    /** The time since the member got its goal, or its last transfer ended. */
+    private static long idleNanos(GroupSnapshot snapshot, ReceivedReport lastReport) {
+        return snapshot.nowNanos() - Math.max(goalChangedNanos(snapshot), lastReport.sinceNanos(MemberClock.TRANSFER));
     }
 
     /** The operator's decision that forbids an automatic rebuild of this member; null if there is none. */
@@ -340,11 +361,21 @@ public final class RebuildRules {
         if (donor.name().equals(group.primary())) {
             return true;
         }
-        // A clone of a replica with errant transactions could not rejoin.
-        Position extra = donorReport.errantRelativeTo(Objects.requireNonNull(snapshot.reportOf(group.primary())));
-        return extra.minus(group.committedPart(extra)).isEmpty()
+        return !hasErrantTransactions(snapshot, donor.name())
                 && report.lagMillis() <= MAX_DONOR_LAG_MILLIS
                 && !wouldRiskAcks(snapshot, donor);
+    }
+
+    /** True if a copy of this donor could not rejoin, because it would have the donor's errant transactions. */
+    public static boolean hasErrantTransactions(GroupSnapshot snapshot, String donor) {
+        Group group = snapshot.adopted();
+        ReceivedReport donorReport = snapshot.reportOf(donor);
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        if (!group.protocol().gtidBased() || donorReport == null || primary == null) {
+            return false;
+        }
+        Position extra = donorReport.errantRelativeTo(primary);
+        return !extra.minus(group.committedPart(extra)).isEmpty();
     }
 
     /**
@@ -413,6 +444,15 @@ public final class RebuildRules {
     public static Verdict checkStop(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         for (Member member : group.members().values()) {
+            String failure = startFailure(snapshot, member);
+            if (failure != null) {
+                return new Fire(
+                        new RebuildFailed(
+                                group.name(), group.epoch(), member.name(), failure, snapshot.timestampMillis()),
+                        "the rebuild of " + member.name() + " cannot start: " + failure);
+            }
+        }
+        for (Member member : group.members().values()) {
             AutoRebuild rebuild = member.autoRebuild();
             if (rebuild == null || !member.holdsRebuildSlot()) {
                 continue;
@@ -426,6 +466,29 @@ public final class RebuildRules {
                     : checkStopping(snapshot, member.name());
         }
         return new Skip("no automatic rebuild is running");
+    }
+
+    /**
+     * Why an operator's rebuild keeps failing before it has replaced any data; null if it does not. The agent gets time
+     * for a retry, also after the restart that a seal may need. Once data is replaced, only another attempt helps, so
+     * the agent keeps trying.
+     */
+    private static @Nullable String startFailure(GroupSnapshot snapshot, Member member) {
+        Group group = snapshot.adopted();
+        ReceivedReport lastReport = member.donor() == null ? null : snapshot.runningReport(member.name());
+        if (lastReport == null
+                || member.autoRebuild() != null
+                || !group.protocol().gtidBased()
+                || !(group.phase() instanceof Phase.Steady)
+                || lastReport.data().isValid()
+                || !lastReport.data().validity().hasOwnData()) {
+            return null;
+        }
+        long sinceNanos = Math.max(goalChangedNanos(snapshot), lastReport.sinceNanos(MemberClock.STATE));
+        String failure = lastReport.report().agentStatus().commandFailure();
+        return !failure.isEmpty() && snapshot.probedAfter(sinceNanos + stallNanos(snapshot), lastReport)
+                ? failure
+                : null;
     }
 
     private static Verdict checkRunning(GroupSnapshot snapshot, Member member, AutoRebuild rebuild) {
@@ -470,9 +533,7 @@ public final class RebuildRules {
             return commandFailure;
         }
         // A change of state does not restart this timeout, or a server that keeps crashing would hold the slot forever.
-        long idleNanos =
-                snapshot.nowNanos() - Math.max(goalChangedNanos(snapshot), lastReport.sinceNanos(MemberClock.TRANSFER));
-        return idleNanos >= stallNanos(snapshot)
+        return idleNanos(snapshot, lastReport) >= stallNanos(snapshot)
                 ? "no transfer is running, and it has not rejoined: it is " + snapshot.describe(member, lastReport)
                 : null;
     }
