@@ -39,6 +39,11 @@ final class AgentLeave {
                         "The group " + layout.group() + " is adopted. Without its agent this server would stay"
                                 + " read-only after a restart, and commits could hang. Run 'hactl release "
                                 + layout.group() + "' first.");
+            } else {
+                for (Path file : ServerSetups.installer(layout, server).files()) {
+                    changes.note("  kept: " + file + ", because the server's own configuration lacks its settings."
+                            + " Move them there, and then remove the file and any !include of it");
+                }
             }
             if (Files.exists(beforeStopUnit)) {
                 changes.execute("systemctl", "disable", "--now", layout.beforeStopUnit());
@@ -47,6 +52,7 @@ final class AgentLeave {
             changes.delete(layout.settings());
             setup.uninstall(server.agentUser(), server.replicationUser(), changes);
         }
+        ServerSetups.installer(layout, server).removeHooks(changes);
         Path socketUnit = AgentLayout.UNITS.resolve(layout.helperSocketUnit());
         if (Files.exists(socketUnit)) {
             changes.execute("systemctl", "stop", layout.helperSocketUnit());

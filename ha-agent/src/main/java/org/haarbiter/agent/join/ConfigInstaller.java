@@ -1,6 +1,7 @@
 package org.haarbiter.agent.join;
 
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import org.haarbiter.common.join.JoinException;
 
@@ -16,4 +17,12 @@ interface ConfigInstaller {
     void install(List<String> lines) throws IOException, JoinException;
 
     boolean isInstalled() throws IOException, JoinException;
+
+    /** Removes what calls the agent from the server's unit. */
+    default void removeHooks(HostChanges changes) throws IOException, JoinException {}
+
+    /** The files that hold installed settings. After a release, the server's role needs those that are left. */
+    default List<Path> files() throws IOException, JoinException {
+        return List.of();
+    }
 }

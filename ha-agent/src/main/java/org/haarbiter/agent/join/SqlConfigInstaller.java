@@ -91,7 +91,7 @@ record SqlConfigInstaller(
             }
         }
         if (hooksDropIn != null) {
-            if (target == null) {
+            if (!needsAgent(lines)) {
                 Files.deleteIfExists(hooksDropIn);
             } else {
                 HostChanges.replace(
@@ -114,15 +114,31 @@ record SqlConfigInstaller(
 
     @Override
     public boolean isInstalled() throws IOException, JoinException {
-        for (Path file :
-                installedFiles(Files.readString(TrustedPaths.resolve(mainFile), StandardCharsets.ISO_8859_1))) {
-            // A release keeps these for a server whose own configuration does not fit its role. They need no agent.
-            if (!Files.readAllLines(file).stream()
-                    .allMatch(line -> line.matches("(#|\\[|log_bin).*|read_only=ON|gtid_mode=OFF_PERMISSIVE"))) {
+        for (Path file : files()) {
+            if (needsAgent(Files.readAllLines(file))) {
                 return true;
             }
         }
         return false;
+    }
+
+    /** False for the lines that a release keeps for a server whose own configuration does not fit its role. */
+    private static boolean needsAgent(List<String> lines) {
+        return !lines.stream()
+                .allMatch(line -> line.matches("(#|\\[|log_bin).*|read_only=ON|gtid_mode=OFF_PERMISSIVE"));
+    }
+
+    @Override
+    public void removeHooks(HostChanges changes) throws IOException, JoinException {
+        if (hooksDropIn != null) {
+            changes.delete(hooksDropIn);
+            changes.deleteEmptyParent(hooksDropIn);
+        }
+    }
+
+    @Override
+    public List<Path> files() throws IOException, JoinException {
+        return installedFiles(Files.readString(TrustedPaths.resolve(mainFile), StandardCharsets.ISO_8859_1));
     }
 
     /**

@@ -138,6 +138,20 @@ class RootHelperTest {
         assertThatThrownBy(installer::isInstalled).hasMessageStartingWith(link + " must be writable only by root");
     }
 
+    @Test
+    void leavingRemovesHooksButKeepsSettingsThatTheRoleNeeds() throws Exception {
+        mainFile("[mysqld]\n");
+        installer().install(List.of("read_only=ON"));
+        Path hooks = Files.createFile(
+                Files.createDirectory(directory.resolve("mysql.service.d")).resolve("hooks.conf"));
+        ConfigInstaller installer = new SqlConfigInstaller(
+                new AgentLayout("orders"), directory.resolve("my.cnf"), "mysqld", "/var/lib/mysql", hooks);
+
+        installer.removeHooks(new HostChanges(false, System.out));
+        assertThat(hooks.getParent()).doesNotExist();
+        assertThat(installer.files()).containsExactly(directory.resolve("ha-arbiter-orders.cnf"));
+    }
+
     private Path mainFile(String text) throws IOException {
         return Files.setPosixFilePermissions(
                 Files.writeString(directory.resolve("my.cnf"), text), PosixFilePermissions.fromString("rw-r-----"));

@@ -70,6 +70,7 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
     private static final Duration CHANNEL_STOP_SEND_TIMEOUT = Duration.ofMillis(2);
 
     private static final Duration CHANNEL_STOP_WAIT = Duration.ofMillis(100);
+    private static final Duration DISABLE_EVENTS_TIMEOUT = Duration.ofSeconds(30);
 
     protected final SqlComponents parts;
     protected final LocalServer local;
@@ -696,6 +697,12 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
             throws EngineException {
         originals.onChannelRemoved();
         rebuilds.rebuild(deadline -> replaceData(donor, options, progress, deadline), donor, timeout);
+        try {
+            preparer.disableCopiedEvents(DISABLE_EVENTS_TIMEOUT);
+        } catch (EngineException e) {
+            // Another copy would not help. The fence keeps the events from running, and a release disables them.
+            LOG.warn("{}", e.getMessage());
+        }
     }
 
     @Override

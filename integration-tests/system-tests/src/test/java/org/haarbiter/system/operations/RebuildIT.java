@@ -161,7 +161,9 @@ class RebuildIT {
             GroupView group = cluster.recover(TIMEOUT);
             SqlServer primary = cluster.awaitSteady(TIMEOUT);
             SqlServer replica = replicas(cluster, group).get(0);
-            primary.executeAsRoot("INSERT INTO app.writes VALUES (1)");
+            primary.executeAsRoot(
+                    "CREATE EVENT app.tidy ON SCHEDULE EVERY 1 DAY STARTS NOW() + INTERVAL 1 DAY DO DELETE FROM app.writes",
+                    "INSERT INTO app.writes VALUES (1)");
             awaitSameRows(replica, primary);
             runCommand(cluster, "fence", replica);
             cluster.api()
@@ -200,6 +202,9 @@ class RebuildIT {
             assertThat(savedErrantTransactions(workDir, replica))
                     .contains("@1=700002")
                     .doesNotContain("@1=700001");
+            assertThat(replica.queryAsRoot("SELECT STATUS FROM information_schema.EVENTS"))
+                    .as("the copied event")
+                    .endsWith("SIDE_DISABLED");
         }
         WorkDirectories.delete(workDir);
     }

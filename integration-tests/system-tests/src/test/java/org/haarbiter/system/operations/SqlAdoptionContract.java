@@ -134,6 +134,10 @@ abstract class SqlAdoptionContract {
         }
     }
 
+    SqlServer server(int index) {
+        return servers.get(index);
+    }
+
     SqlServer primary() {
         return servers.get(0);
     }

@@ -78,6 +78,43 @@ class SqlAdoptionIT extends SqlAdoptionContract {
                         view -> !view.primary().equals(second.name()));
     }
 
+    /** The replica is only read_only after the release, which does not stop an event that root has defined. */
+    @Test
+    void releaseStartsNoEventOnRebuiltReplica() throws Exception {
+        var program = MysqlVersions.assume80();
+        startGroup("copied", 6, Engine.MYSQL, spec -> new MysqlServer(spec, program), List.of("", "read_only=ON", ""));
+        startAgents();
+        awaitSuccess("adopt", group, "--yes");
+        SqlServer donor = awaitSteady();
+        SqlServer replica = server(1);
+        awaitSuccess("fence", group, replica.name(), "--reason", "test");
+        awaitSuccess(
+                "rebuild", group, replica.name(), "--from", donor.name(), "--yes", "--no-wait", "--reason", "test");
+        awaitSuccess("unfence", group, replica.name(), "--reason", "test");
+        awaitSteady();
+        String status = "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_NAME='tick'";
+        assertThat(replica.queryAsRoot(status)).isEqualTo("SLAVESIDE_DISABLED");
+        // As if the agent had been killed right after the copy.
+        replica.executeAsRoot(
+                "SET sql_log_bin=0",
+                "SET GLOBAL event_scheduler=OFF",
+                "SET GLOBAL super_read_only=OFF",
+                "ALTER EVENT app.tick ENABLE",
+                "SET GLOBAL super_read_only=ON",
+                "SET GLOBAL event_scheduler=ON");
+
+        awaitSuccess("release", group, "--yes");
+        assertThat(replica.queryAsRoot(status)).isEqualTo("SLAVESIDE_DISABLED");
+        assertThat(replica.queryAsRoot("SELECT CONCAT(@@super_read_only, ' ', @@event_scheduler)"))
+                .isEqualTo("0 ON");
+        String ticks = "SELECT COUNT(*) FROM app.ticks";
+        long released = Long.parseLong(primary().queryAsRoot(ticks));
+        Polling.await("the replica gets the primary's next ticks", TIMEOUT)
+                .until(() -> Long.parseLong(replica.queryAsRoot(ticks)) >= released + 3);
+        assertThat(replica.queryAsRoot("SELECT SERVICE_STATE FROM performance_schema.replication_applier_status"))
+                .isEqualTo("ON");
+    }
+
     /** Repeats a command that the arbiter rejects until an earlier one has taken effect. */
     private static void awaitSuccess(String... command) {
         Polling.await(command[0], TIMEOUT).untilAsserted(() -> {

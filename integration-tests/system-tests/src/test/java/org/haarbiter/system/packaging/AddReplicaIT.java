@@ -208,6 +208,9 @@ class AddReplicaIT {
                     hosts.host(MASTER).run(health(NEW, "primary")).exitCode() == 0;
             for (int host : List.of(NEW, MASTER)) {
                 assertThat(run(host, "ha-agent leave")).contains("Left the group");
+                assertThat(run(host, "grep -rl ha-agent /etc/systemd/system || true"))
+                        .as("units that call the agent")
+                        .isBlank();
             }
             run(newIsPrimary ? NEW : MASTER, write(1_000_000));
             hosts.await(newIsPrimary ? MASTER : NEW, listWrites() + " | grep -x 1000000");

@@ -8,6 +8,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlAccounts;
+import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -99,6 +100,31 @@ public final class EventScheduler {
             }
         }
         return true;
+    }
+
+    /**
+     * The statements that give this server's enabled events the status that replication would have given them. The
+     * session's binary log must be off.
+     */
+    public static List<String> disableOnReplicaSql(MysqlConnection session, Deadline deadline) throws MysqlException {
+        QueryResult events;
+        try {
+            events = session.run(ENABLED_SQL, deadline).get(0);
+        } catch (MysqlException e) {
+            if (e.code() == SCHEDULER_DISABLED) {
+                return List.of();
+            }
+            throw e;
+        }
+        String version = session.serverVersion();
+        String status = SqlDialect.ofVersion(version) == SqlDialect.MARIADB
+                        || version.startsWith("8.0.")
+                        || version.startsWith("8.1.")
+                ? "DISABLE ON SLAVE"
+                : "DISABLE ON REPLICA";
+        return IntStream.range(0, events.size())
+                .mapToObj(row -> alterSql(events, row, status))
+                .toList();
     }
 
     /** Finds out which events run on the primary, and then checks them. */

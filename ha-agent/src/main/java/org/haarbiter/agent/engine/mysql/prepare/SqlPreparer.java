@@ -14,6 +14,7 @@ import java.util.stream.IntStream;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerPreparer;
+import org.haarbiter.agent.engine.mysql.checks.EventScheduler;
 import org.haarbiter.agent.engine.mysql.checks.RequiredSetting;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
@@ -107,6 +108,7 @@ public final class SqlPreparer implements ServerPreparer {
                     purpose == Purpose.ADOPTION
                             ? adoptionChanges(server, session, deadline)
                             : releaseChanges(server, ChannelOptions.read(server, session, deadline), stored));
+            eventSteps(purpose, server, session, deadline).forEach(step -> changes.add(step.change()));
             SqlSecurityPlan security = securityPlan(server);
             security.steps(purpose).forEach(step -> changes.add(step.change()));
             changes.addAll(security.restarts(purpose));
@@ -262,6 +264,41 @@ public final class SqlPreparer implements ServerPreparer {
         return changes;
     }
 
+    /**
+     * The step that a release needs before it lets a replica's events run; empty if it needs none. The events of a
+     * replica that has been neither the primary nor copied are as the operator left them.
+     */
+    private List<SqlStep> eventSteps(Purpose purpose, SqlServerState server, MysqlConnection session, Deadline deadline)
+            throws EngineException, MysqlException {
+        SqlOriginals stored = originals.read();
+        return purpose == Purpose.RELEASE
+                        && server.isReplica()
+                        && (stored.wasPrimary() || stored.has(SqlOriginals.CHANNEL_REMOVED))
+                ? disableEvents(server, session, deadline)
+                : List.of();
+    }
+
+    private static List<SqlStep> disableEvents(SqlServerState server, MysqlConnection session, Deadline deadline)
+            throws MysqlException {
+        List<String> alterSql = EventScheduler.disableOnReplicaSql(session, deadline);
+        return alterSql.isEmpty() ? List.of() : List.of(SqlStep.disableEvents(server, alterSql));
+    }
+
+    /** Disables the events that a rebuild has copied from a donor on which they are enabled. Any thread. */
+    public void disableCopiedEvents(Duration timeout) throws EngineException {
+        // A change of the accounts turns super_read_only off and on too.
+        local.shutdownLock().lock();
+        try {
+            withServer("disabling the copied events", timeout, (server, session, deadline) -> {
+                for (SqlStep step : disableEvents(server, session, deadline)) {
+                    new OnlineChanges(local, originals, session, deadline).apply(server, step);
+                }
+            });
+        } finally {
+            local.shutdownLock().unlock();
+        }
+    }
+
     @Override
     public void applyOnline(Purpose purpose, int stage, Duration timeout) throws EngineException {
         if (purpose == Purpose.RELEASE && !originals.read().has(SqlOriginals.ROLE)) {
@@ -287,6 +324,7 @@ public final class SqlPreparer implements ServerPreparer {
                         purpose == Purpose.ADOPTION
                                 ? new SqlAdoptionPlan(server).steps()
                                 : new SqlReleasePlan(server, originals.read()).steps());
+                steps.addAll(eventSteps(purpose, server, session, deadline));
                 for (SqlStep step : steps) {
                     if (step.stage() == current) {
                         online.apply(server, step);

@@ -62,6 +62,34 @@ record SqlStep(ServerChange change, Precondition precondition, List<String> stat
     }
 
     /**
+     * Disables the enabled events of a replica, which a copy or its time as the primary has left there. read_only does
+     * not stop an event whose definer may bypass it, so the scheduler is off while super_read_only is.
+     *
+     * @param alterSql a statement for each event
+     */
+    static SqlStep disableEvents(SqlServerState server, List<String> alterSql) {
+        List<String> statements = new ArrayList<>(List.of("SET SESSION sql_log_bin=0"));
+        List<String> cleanup = new ArrayList<>();
+        if (server.isOn("super_read_only")) {
+            cleanup.add("SET GLOBAL super_read_only=ON");
+            if (server.isOn("event_scheduler")) {
+                statements.add("SET GLOBAL event_scheduler=OFF");
+                cleanup.add("SET GLOBAL event_scheduler=ON");
+            }
+            statements.add("SET GLOBAL super_read_only=OFF");
+        }
+        statements.addAll(alterSql);
+        ServerChange change = new ServerChange(
+                alterSql.size() + " scheduled event(s)",
+                "enabled",
+                "disabled on replica",
+                Method.ONLINE,
+                1,
+                "They would run on this replica too, and break its replication.");
+        return new SqlStep(change, Precondition.NONE, statements, cleanup);
+    }
+
+    /**
      * Changes gtid_mode one value at a time, in either direction. The primary takes the last value after its replicas:
      * it could not send them its older transactions afterwards.
      */
