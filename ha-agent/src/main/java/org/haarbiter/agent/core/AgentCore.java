@@ -1010,7 +1010,8 @@ public final class AgentCore {
                 checks.backupPortUnavailable(),
                 server.hasProblem(ProblemCode.SEMI_SYNC_PLUGIN_MISSING),
                 server.hasProblem(ProblemCode.UNSAFE_SERVER_SETTING),
-                checks.receivingLargeTransaction());
+                checks.receivingLargeTransaction(),
+                checks.errant());
     }
 
     private String savedTransactions() {

@@ -38,6 +38,7 @@ final class Reconciler {
     private final ClientEviction eviction;
     private final RevertedSettings drifts;
     private final ExternalStopTracker externalStops = new ExternalStopTracker();
+    private final ErrantAcceptance errantAcceptance = new ErrantAcceptance();
 
     private EnforcementState state;
     private @Nullable Step runningStep;
@@ -244,7 +245,8 @@ final class Reconciler {
     /** Why the last step failed; null if it did not. */
     @Nullable
     Problem failure() {
-        return failure != null ? failure : eviction.failure();
+        Problem other = eviction.failure() != null ? eviction.failure() : errantAcceptance.failure();
+        return failure != null ? failure : other;
     }
 
     /**
@@ -432,6 +434,14 @@ final class Reconciler {
         Step step = desiredStep(server, fullResponseNanos, goal, nowNanos);
         if (step instanceof Step.Seal && awaitsSelection(server, goal, nowNanos)) {
             return null;
+        }
+        if (step == null || step instanceof Step.Follow) {
+            // First, because the source rejects a replica that lacks purged transactions.
+            boolean mayCommit = state.writableEpoch() == goal.epoch() && lease.allows(goal.epoch(), nowNanos);
+            runningStep = errantAcceptance.dueStep(server, goal, mayCommit, nowNanos);
+            if (runningStep != null) {
+                return runningStep;
+            }
         }
         if (step == null || isBackingOff(step, nowNanos)) {
             return eviction.start(server, goal, nowNanos);
@@ -776,6 +786,10 @@ final class Reconciler {
         } else {
             runningStep = null;
         }
+        if (step instanceof Step.AcceptErrant) {
+            errantAcceptance.onFinished(commandFailure(problem), nowNanos);
+            return;
+        }
         if (step instanceof Step.ReleaseCommits) {
             // The stall may end without it, and then no retry would clear a failure. Waiting commits are a problem of
             // their own.
@@ -848,7 +862,7 @@ final class Reconciler {
                 awaitConfirmation(step, nowNanos);
             }
             case SERVE_REPLICAS -> servingReplicas = true;
-            case KILL, ELECT, DISCONNECT_CLIENTS, REBUILD, RELEASE_COMMITS -> {}
+            case KILL, ELECT, DISCONNECT_CLIENTS, REBUILD, RELEASE_COMMITS, ACCEPT_ERRANT -> {}
         }
     }
 

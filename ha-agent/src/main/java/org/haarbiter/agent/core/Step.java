@@ -24,7 +24,8 @@ public sealed interface Step {
         DISCONNECT_CLIENTS,
         REBUILD,
         SET_REQUIRED_ACKS,
-        RELEASE_COMMITS
+        RELEASE_COMMITS,
+        ACCEPT_ERRANT
     }
 
     /** The constant for this step's type. */
@@ -176,6 +177,17 @@ public sealed interface Step {
         @Override
         public Kind kind() {
             return Kind.RELEASE_COMMITS;
+        }
+    }
+
+    /**
+     * See {@link org.haarbiter.agent.engine.Engine#commitEmptyTransactions} for the primary, and {@link
+     * org.haarbiter.agent.engine.Engine#skipPurgedTransactions} for any other member.
+     */
+    record AcceptErrant(long epoch, String gtids, boolean primary) implements Step {
+        @Override
+        public Kind kind() {
+            return Kind.ACCEPT_ERRANT;
         }
     }
 }

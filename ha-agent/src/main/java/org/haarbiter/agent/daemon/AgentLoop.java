@@ -247,7 +247,9 @@ public final class AgentLoop implements AutoCloseable {
             core.onResponse(response, ticker.nanos());
             engine.markLeaderContact(
                     Duration.ofNanos(core.leaderContactNanos(timing.heartbeatIntervalMillis(), ticker.nanos())));
-            latestGoal = core.goal();
+            Goal goal = core.goal();
+            latestGoal = goal;
+            engine.inspectErrantTransactions(goal == null ? "" : goal.errant().inspect());
             if (isManaged()) {
                 engine.markAdopted();
             } else if (isReleased()) {
@@ -659,6 +661,7 @@ public final class AgentLoop implements AutoCloseable {
             case FOLLOW -> "replicate from " + ((Step.Follow) step).request().source();
             case DISCONNECT_CLIENTS -> "disconnect clients";
             case REBUILD -> "rebuild from " + ((Step.Rebuild) step).donor();
+            case ACCEPT_ERRANT -> "record the accepted errant transactions " + ((Step.AcceptErrant) step).gtids();
             case RELEASE_COMMITS -> "release the commits whose acks were lost";
             case SET_REQUIRED_ACKS -> "set the required acks to " + ((Step.SetRequiredAcks) step).requiredAcks();
         };
@@ -678,6 +681,7 @@ public final class AgentLoop implements AutoCloseable {
                     FINISH_PROMOTION,
                     FOLLOW,
                     DISCONNECT_CLIENTS,
+                    ACCEPT_ERRANT,
                     RELEASE_COMMITS,
                     SET_REQUIRED_ACKS -> commandExecutor;
         };
@@ -731,6 +735,14 @@ public final class AgentLoop implements AutoCloseable {
                 }
             }
             case REBUILD -> rebuild((Step.Rebuild) step);
+            case ACCEPT_ERRANT -> {
+                Step.AcceptErrant accept = (Step.AcceptErrant) step;
+                if (accept.primary()) {
+                    engine.commitEmptyTransactions(accept.gtids(), leaseValid, timeout);
+                } else {
+                    engine.skipPurgedTransactions(accept.gtids(), timeout);
+                }
+            }
             case RELEASE_COMMITS -> engine.releaseCommits(((Step.ReleaseCommits) step).replicated(), timeout);
             case SET_REQUIRED_ACKS -> {
                 Step.SetRequiredAcks setAcks = (Step.SetRequiredAcks) step;

@@ -243,6 +243,33 @@ public interface Engine extends AutoCloseable {
     default void releaseCommits(String replicated, Duration timeout) throws EngineException {}
 
     /**
+     * Has these transactions read from the server's logs in the background. Later observations have the result in their
+     * checks. Only for MySQL. Thread-safe; does not block.
+     *
+     * @param gtids empty for none, which discards the result
+     */
+    default void inspectErrantTransactions(String gtids) {}
+
+    /**
+     * Commits an empty transaction on this writable MySQL primary for GTIDs that it lacks. It returns early to let
+     * other commands run, or if a commit waits for its acks, so it may have to be repeated.
+     *
+     * @param leaseValid checked before each commit; if false, the method returns
+     */
+    default void commitEmptyTransactions(String gtids, BooleanSupplier leaseValid, Duration timeout)
+            throws EngineException {
+        throw new EngineException("engine " + capabilities().name() + " has no empty transactions");
+    }
+
+    /**
+     * Records GTIDs as executed on this read-only MySQL server, which can then replicate from a source that has purged
+     * them. It commits nothing, and so needs no acks.
+     */
+    default void skipPurgedTransactions(String gtids, Duration timeout) throws EngineException {
+        throw new EngineException("engine " + capabilities().name() + " cannot skip transactions");
+    }
+
+    /**
      * Exports the transactions that this server has and the primary does not, before they are overwritten. The server
      * must be running, fenced and sealed. A repeated call returns the same file. If the log was reset, everything since
      * the reset is exported.

@@ -21,6 +21,7 @@ import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerChange.Purpose;
+import org.haarbiter.common.model.goal.ErrantGoal;
 import org.haarbiter.common.model.goal.Goal;
 import org.haarbiter.common.model.goal.HeartbeatResponse;
 import org.haarbiter.common.model.goal.NeededThreads;
@@ -383,6 +384,7 @@ final class AgentScenario {
         String position = null;
         String barrier = null;
         String replicated = "";
+        String accept = "";
         String writerId = "";
         long restartId = 0;
         String selected = "";
@@ -408,6 +410,7 @@ final class AgentScenario {
                 case "position" -> position = parts[1].equals("empty") ? "" : parts[1];
                 case "barrier" -> barrier = parts[1];
                 case "replicated" -> replicated = parts[1];
+                case "accept" -> accept = parts[1];
                 case "selected" -> selected = parts[1];
                 case "writer-id" -> writerId = parts[1];
                 case "drift-pending" -> driftPending = parts[1].equals("yes");
@@ -464,7 +467,7 @@ final class AgentScenario {
             case KILLED -> new RoleGoal.Kill();
             case ELECT, ELECT_FORCED, TAKE_OVER -> new RoleGoal.Elect(role, Objects.requireNonNull(source), lease);
         };
-        Goal goal = new Goal(term, epoch, target, "the leader's goal");
+        Goal goal = new Goal(term, epoch, target, "the leader's goal").withErrant(new ErrantGoal("", accept));
         if (!selected.isEmpty()) {
             goal = goal.withStamp(new EpochStamp(0, epoch, 0, 0, selected));
         }
@@ -595,6 +598,9 @@ final class AgentScenario {
         String text = ScenarioFile.kind(step.getClass()) + " at epoch " + step.epoch();
         if (step instanceof Step.Fence fence) {
             return (fence.provisional() ? "provisional " : "") + text + " (" + fence.reason() + ")";
+        }
+        if (step instanceof Step.AcceptErrant accept) {
+            return text + (accept.primary() ? ", commits " : ", skips ") + accept.gtids();
         }
         if (step instanceof Step.Promote promote) {
             return text

@@ -31,6 +31,7 @@ import org.haarbiter.cli.command.groups.ReleaseCommand;
 import org.haarbiter.cli.command.groups.StatusCommand;
 import org.haarbiter.cli.command.groups.TopologyCommand;
 import org.haarbiter.cli.command.groups.WatchCommand;
+import org.haarbiter.cli.command.maintenance.AcceptErrantCommand;
 import org.haarbiter.cli.command.maintenance.DowntimeCommand;
 import org.haarbiter.cli.command.maintenance.FenceCommand;
 import org.haarbiter.cli.command.maintenance.PauseCommand;
@@ -127,6 +128,7 @@ public final class Hactl extends CliSession {
                     FenceCommand.class,
                     UnfenceCommand.class,
                     RebuildCommand.class,
+                    AcceptErrantCommand.class,
                     EvacuateCommand.class,
                     FailbackCommand.class),
             new Category(

@@ -17,6 +17,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerVersion;
+import org.haarbiter.common.model.position.MysqlGtidSet;
 import org.haarbiter.common.model.position.Position;
 import org.jspecify.annotations.Nullable;
 
@@ -148,7 +149,9 @@ public final class GroupInspection {
                     ProblemCode.ERRANT_TRANSACTIONS,
                     "The replica has changes that the primary lacks: "
                             + position.minus(primaryPosition).abbreviated() + ".",
-                    "Find out what they changed, and rebuild the replica if its data differs."));
+                    position instanceof MysqlGtidSet
+                            ? "After the adoption, 'hactl accept-errant' shows them, and accepts them if they are harmless. Rebuild the replica if its data differs."
+                            : "Find out what they changed, and rebuild the replica if its data differs."));
         }
     }
 

@@ -108,6 +108,14 @@ public sealed interface AdminCommand {
     record Rebuild(String group, String member, @Nullable String donor, long expectedEpoch, String actor, String reason)
             implements AdminCommand {}
 
+    /**
+     * Accepts the errant transactions of a MySQL member: the other members record their GTIDs without executing them.
+     *
+     * @param gtids reject the command unless exactly these would be accepted; null for any
+     */
+    record AcceptErrant(
+            String group, String member, @Nullable String gtids, String actor, String reason) implements AdminCommand {}
+
     /** Ends a group's failover cooldown, and resets its count of consecutive failovers. */
     record ClearCooldown(String group, String actor, String reason) implements AdminCommand {}
 

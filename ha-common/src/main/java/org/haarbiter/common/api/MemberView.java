@@ -61,6 +61,7 @@ public record MemberView(
      * @param lagMillis the member's lag; null if unknown
      * @param purgedErrant the errant transactions that the member's binary logs no longer have, so that a rebuild
      *     cannot save them; empty for none
+     * @param errant the errant transactions that the command {@code accept-errant} would accept; null for none
      */
     public record Replication(
             String source,
@@ -71,7 +72,22 @@ public record MemberView(
             @Nullable Long transactionsBehind,
             @Nullable Long transactionsToApply,
             @Nullable Long lagMillis,
-            String purgedErrant) {}
+            String purgedErrant,
+            @Nullable Errant errant) {}
+
+    /**
+     * Errant transactions of a MySQL member. Those of the primary are from before its promotion.
+     *
+     * @param gtids their GTIDs
+     * @param reading true while the agent is reading them from the binary logs
+     * @param statements describes their first changes, without values or passwords
+     * @param warning why the members' data may differ after they are accepted; empty if it does not
+     */
+    public record Errant(String gtids, boolean reading, List<String> statements, String warning) {
+        public Errant {
+            statements = List.copyOf(statements);
+        }
+    }
 
     /**
      * The member's writability, lease and acks.

@@ -17,6 +17,7 @@ import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.model.goal.ErrantGoal;
 import org.haarbiter.common.model.goal.Goal;
 import org.haarbiter.common.model.goal.HeartbeatResponse;
 import org.haarbiter.common.model.goal.NeededThreads;
@@ -26,6 +27,7 @@ import org.haarbiter.common.model.goal.PreparationTask;
 import org.haarbiter.common.model.goal.PreparationTask.Action;
 import org.haarbiter.common.model.goal.RoleGoal;
 import org.haarbiter.common.model.goal.TargetRole;
+import org.haarbiter.common.model.position.MysqlGtidSet;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.AckStatus;
 import org.haarbiter.common.model.report.AgentStatus;
@@ -35,6 +37,7 @@ import org.haarbiter.common.model.report.ConfigSnapshot;
 import org.haarbiter.common.model.report.ConnectivityFailure;
 import org.haarbiter.common.model.report.DataContents;
 import org.haarbiter.common.model.report.DataValidity;
+import org.haarbiter.common.model.report.ErrantInspection;
 import org.haarbiter.common.model.report.Heartbeat;
 import org.haarbiter.common.model.report.KillReason;
 import org.haarbiter.common.model.report.MemberReport;
@@ -342,7 +345,41 @@ public final class MessageDecoder {
                 message.getBackupPortUnavailable(),
                 message.getSemiSyncMissing(),
                 message.getUnsafeSettings(),
-                message.getReceivingLargeTransaction());
+                message.getReceivingLargeTransaction(),
+                message.hasErrant() ? errant(message.getErrant()) : ErrantInspection.NONE);
+    }
+
+    private static ErrantInspection errant(ErrantInspectionMessage message) throws WireException {
+        String field = "report.checks.errant.";
+        if (message.getStatementsCount() > ErrantInspection.MAX_STATEMENTS) {
+            throw new WireException(
+                    field + "statements",
+                    message.getStatementsCount() + " statements",
+                    "at most " + ErrantInspection.MAX_STATEMENTS);
+        }
+        List<String> statements = new ArrayList<>();
+        for (String statement : message.getStatementsList()) {
+            statements.add(bounded(field + "statements", statement, WireLimits.MAX_NAME));
+        }
+        return new ErrantInspection(
+                gtids(field + "gtids", message.getGtids()),
+                message.getFinished(),
+                bounded(field + "failure", message.getFailure(), WireLimits.MAX_TEXT),
+                statements,
+                message.getChangedData(),
+                gtids(field + "harmless", message.getHarmless()));
+    }
+
+    /** A MySQL GTID set, in canonical form. The agent puts it into statements and command lines. */
+    private static String gtids(String field, String text) throws WireException {
+        try {
+            return text.isEmpty()
+                    ? ""
+                    : MysqlGtidSet.parse(bounded(field, text, WireLimits.MAX_POSITION))
+                            .toString();
+        } catch (IllegalArgumentException e) {
+            throw new WireException(field + ": " + e.getMessage());
+        }
     }
 
     private static ConfigSnapshot config(ConfigSnapshotMessage message) throws WireException {
@@ -402,7 +439,10 @@ public final class MessageDecoder {
                 bounded("goal.reason", message.getReason(), WireLimits.MAX_TEXT),
                 otherMembers,
                 stamp("goal.stamp", message.getStamp()),
-                message.hasTask() ? task(message.getTask()) : null);
+                message.hasTask() ? task(message.getTask()) : null,
+                new ErrantGoal(
+                        gtids("goal.inspect_errant", message.getInspectErrant()),
+                        gtids("goal.accept_errant", message.getAcceptErrant())));
     }
 
     /**

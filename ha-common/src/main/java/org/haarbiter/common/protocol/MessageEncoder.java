@@ -25,6 +25,7 @@ import org.haarbiter.common.model.report.ClusterNode;
 import org.haarbiter.common.model.report.ConfigSnapshot;
 import org.haarbiter.common.model.report.DataContents;
 import org.haarbiter.common.model.report.DataValidity;
+import org.haarbiter.common.model.report.ErrantInspection;
 import org.haarbiter.common.model.report.Heartbeat;
 import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.common.model.report.PeerLeaseStatus;
@@ -372,6 +373,18 @@ public final class MessageEncoder {
         if (!checks.config().equals(ConfigSnapshot.UNKNOWN)) {
             message.setConfig(encode(checks.config()));
         }
+        ErrantInspection errant = checks.errant();
+        if (!errant.equals(ErrantInspection.NONE)) {
+            message.setErrant(ErrantInspectionMessage.newBuilder()
+                    .setGtids(errant.gtids())
+                    .setFinished(errant.finished())
+                    .setFailure(truncate(errant.failure()))
+                    .addAllStatements(errant.statements().stream()
+                            .map(text -> TextSanitizer.truncate(text, WireLimits.MAX_NAME))
+                            .toList())
+                    .setChangedData(errant.changedData())
+                    .setHarmless(errant.harmless()));
+        }
         addProblems(checks.blockers(), message::addBlockers);
         checks.connectivityFailures()
                 .forEach((member, failure) -> message.addConnectivityFailures(ConnectivityFailureMessage.newBuilder()
@@ -457,6 +470,8 @@ public final class MessageEncoder {
                 .setTerm(goal.term())
                 .setEpoch(goal.epoch())
                 .setReason(truncate(goal.reason()))
+                .setInspectErrant(goal.errant().inspect())
+                .setAcceptErrant(goal.errant().accept())
                 .setStamp(encode(goal.stamp()));
         goal.otherMembers()
                 .forEach((member, address) -> message.addOtherMembers(

@@ -14,6 +14,7 @@ import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.model.goal.ErrantGoal;
 import org.haarbiter.common.model.goal.Goal;
 import org.haarbiter.common.model.goal.HeartbeatResponse;
 import org.haarbiter.common.model.goal.NeededThreads;
@@ -32,6 +33,7 @@ import org.haarbiter.common.model.report.ConfigSnapshot;
 import org.haarbiter.common.model.report.ConnectivityFailure;
 import org.haarbiter.common.model.report.DataContents;
 import org.haarbiter.common.model.report.DataValidity;
+import org.haarbiter.common.model.report.ErrantInspection;
 import org.haarbiter.common.model.report.Heartbeat;
 import org.haarbiter.common.model.report.KillReason;
 import org.haarbiter.common.model.report.MemberReport;
@@ -149,7 +151,16 @@ public final class RandomMessages {
                         random.nextBoolean(),
                         random.nextBoolean(),
                         random.nextBoolean(),
-                        random.nextBoolean()),
+                        random.nextBoolean(),
+                        random.nextBoolean()
+                                ? ErrantInspection.NONE
+                                : new ErrantInspection(
+                                        gtids(),
+                                        random.nextBoolean(),
+                                        text(50),
+                                        List.of(text(50), text(50)),
+                                        random.nextBoolean(),
+                                        gtids())),
                 random.nextBoolean() ? null : preparation(),
                 random.nextBoolean()
                         ? VirtualIpStatus.NONE
@@ -199,7 +210,12 @@ public final class RandomMessages {
                 text(WireLimits.MAX_TEXT),
                 addresses(),
                 stamp(),
-                random.nextBoolean() ? null : task());
+                random.nextBoolean() ? null : task(),
+                new ErrantGoal(gtids(), gtids()));
+    }
+
+    private String gtids() {
+        return random.nextBoolean() ? "" : "3e11fa47-71ca-11e1-9e33-c80aa9429562:" + (1 + random.nextInt(1_000));
     }
 
     private RoleGoal target(ReplicationProtocol kind) {

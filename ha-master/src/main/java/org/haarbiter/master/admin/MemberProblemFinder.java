@@ -21,6 +21,7 @@ import org.haarbiter.common.model.report.VirtualIpStatus;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.enrollment.Enrollments;
 import org.haarbiter.master.core.observed.ApplyBacklog;
+import org.haarbiter.master.core.observed.ErrantGtids;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -569,14 +570,9 @@ final class MemberProblemFinder {
                             + "). The agent has been instructed to change it.",
                     "If this persists, check the agent's log."));
         } else if (!report.receiving() && isMissingPurged(lastReport)) {
-            Position errant = errantTransactions(lastReport);
-            Problem purged = purgedProblem(primary, report.member());
             // The leader marks only a replica without errant transactions as out of sync, which a rebuild requires.
-            found.add(
-                    errant == null || errant.isEmpty()
-                            ? purged
-                            : fenceAndRebuild("To rebuild the member", report.member())
-                                    .problem(purged.code(), purged.severity(), purged.message()));
+            Position errant = errantTransactions(lastReport);
+            found.add(purgedProblem(lastReport, errant != null && !errant.isEmpty()));
         } else if (!report.receiving()) {
             found.add(Problem.warning(
                     ProblemCode.REPLICATION_RECEIVER_STOPPED,
@@ -609,12 +605,20 @@ final class MemberProblemFinder {
         Position errant = errantTransactions(lastReport);
         if (errant != null && !errant.isEmpty()) {
             OptionalLong count = errant.sizeOfDifference();
-            found.add(fenceAndRebuild("To drop them", report.member())
+            ReceivedReport ofPrimary = Objects.requireNonNull(reports.get(primary));
+            boolean purged = !adoptedGroup
+                            .withoutAcceptedErrant(lastReport.purgedErrant(ofPrimary, adoptedGroup))
+                            .isEmpty()
+                    && ErrantGtids.strandedBy(snapshot, lastReport).contains(primary);
+            found.add(withAcceptance(fenceAndRebuild("To drop them", report.member()), lastReport)
                     .problem(
                             ProblemCode.ERRANT_TRANSACTIONS,
-                            Severity.WARNING,
+                            purged ? Severity.CRITICAL : Severity.WARNING,
                             "The replica has " + (count.orElse(0) > 1 ? count.getAsLong() + " " : "") + "errant "
-                                    + report.protocol().unit() + " that " + primary + " lacks: " + errant + "."));
+                                    + report.protocol().unit() + " that " + primary + " lacks: " + errant + "."
+                                    + (purged
+                                            ? " Its binary logs no longer have them, so no member could replicate from it after its promotion. It is promoted last."
+                                            : "")));
         }
         if (!lastReport.data().isComplete()) {
             found.add(Problem.warning(
@@ -725,7 +729,7 @@ final class MemberProblemFinder {
                                 "The member lacks transactions that it wrote itself, which replication skips. It stays fenced.");
             }
             return isMissingPurged(lastReport)
-                    ? purgedProblem(primary, report.member())
+                    ? purgedProblem(lastReport, false)
                     : remedy.problem(
                             ProblemCode.MEMBER_REJOINING,
                             Severity.WARNING,
@@ -761,8 +765,17 @@ final class MemberProblemFinder {
                         ProblemCode.ERRANT_TRANSACTIONS,
                         message + " Its agent saves its data and then starts a full resync.",
                         "")
-                : rebuildRemedy("To save them and rebuild the member", report.member())
+                : withAcceptance(rebuildRemedy("To save them and rebuild the member", report.member()), lastReport)
                         .problem(ProblemCode.ERRANT_TRANSACTIONS, Severity.WARNING, message + " It stays fenced.");
+    }
+
+    /** The remedy for errant transactions, preceded by the command that accepts them, if it would. */
+    private Remedy withAcceptance(Remedy rebuild, ReceivedReport lastReport) {
+        Position errant = ErrantGtids.of(snapshot, lastReport);
+        return errant.isEmpty() || errant.transactions() > ErrantGtids.MAX_ACCEPTED
+                ? rebuild
+                : rebuild.precededBy("To see them, and keep them if they are harmless, run 'hactl accept-errant " + name
+                        + " " + lastReport.report().member() + " --reason ...'.");
     }
 
     /** The remedy for a member that needs a rebuild, but still counts as a replica. */
@@ -814,12 +827,26 @@ final class MemberProblemFinder {
                                 + rebuild.lastFailure()));
     }
 
-    private Problem purgedProblem(String primary, String member) {
-        return rebuildRemedy("To rebuild the member", member)
-                .problem(
-                        ProblemCode.TRANSACTIONS_PURGED,
-                        Severity.WARNING,
-                        "The member lacks transactions that " + primary + " has purged.");
+    private Problem purgedProblem(ReceivedReport lastReport, boolean needsFence) {
+        String member = lastReport.report().member();
+        String primary = snapshot.adopted().primary();
+        ReceivedReport source = Objects.requireNonNull(reports.get(primary));
+        String message = "The member lacks transactions that " + primary + " has purged.";
+        Position missing =
+                snapshot.adopted().withoutAcceptedErrant(source.purged().minus(lastReport.received()));
+        Position errant = ErrantGtids.of(snapshot, source);
+        Remedy remedy;
+        if (missing.isEmpty()) {
+            remedy = new Remedy("They are accepted errant transactions. Wait: its agent records them.", "");
+        } else if (!errant.isEmpty() && errant.covers(missing)) {
+            message += " They are errant transactions from before the promotion of " + primary + ".";
+            remedy = Remedy.run("To let the member replicate without them", "accept-errant " + name + " " + primary);
+        } else {
+            remedy = needsFence
+                    ? fenceAndRebuild("To rebuild the member", member)
+                    : rebuildRemedy("To rebuild the member", member);
+        }
+        return remedy.problem(ProblemCode.TRANSACTIONS_PURGED, Severity.WARNING, message);
     }
 
     private boolean isMissingPurged(ReceivedReport lastReport) {

@@ -6,10 +6,13 @@ import org.haarbiter.common.api.GoalView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.goal.Goal;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.report.ErrantInspection;
 import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.EligibilityCheck;
+import org.haarbiter.master.core.observed.ErrantGtids;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.acks.SyncSetPlanner;
@@ -86,7 +89,8 @@ final class MemberViewBuilder {
                                         - lastReport.applied().transactions()),
                         // The last lag of an unresponsive server is stale.
                         fresh && report.state().acceptsCommands() ? Views.nullIfUnknown(report.lagMillis()) : null,
-                        purgedErrant(lastReport)),
+                        purgedErrant(lastReport),
+                        errant(lastReport)),
                 new MemberView.Agent(
                         Views.millis(snapshot.nowNanos() - lastReport.arrivedNanos()),
                         recorded == null ? report.electable() : EligibilityCheck.isElectable(snapshot, recorded),
@@ -114,6 +118,19 @@ final class MemberViewBuilder {
                 : lastReport.purgedErrant(primary, group).abbreviated();
     }
 
+    private MemberView.@Nullable Errant errant(ReceivedReport lastReport) {
+        Position errant = group == null ? null : ErrantGtids.of(snapshot, lastReport);
+        if (errant == null || errant.isEmpty()) {
+            return null;
+        }
+        ErrantInspection inspection = ErrantGtids.inspection(errant, lastReport);
+        return new MemberView.Errant(
+                errant.toString(),
+                inspection == null && !ErrantGtids.toInspect(errant, lastReport).isEmpty(),
+                inspection == null ? List.of() : inspection.statements(),
+                ErrantGtids.warning(errant, lastReport));
+    }
+
     private String ackRole(@Nullable Member recorded, String role) {
         if (group == null || recorded == null || !role.equals("replica")) {
             return "";
@@ -137,7 +154,7 @@ final class MemberViewBuilder {
                 "",
                 new MemberView.Writes(
                         false, 0, 0, 0, observed.leaseRemainingMillis(member), null, 0, ackRole(recorded, role)),
-                new MemberView.Replication("", false, false, "", "", null, null, null, ""),
+                new MemberView.Replication("", false, false, "", "", null, null, null, "", null),
                 new MemberView.Agent(null, recorded != null && recorded.electable(), "", null),
                 new MemberView.VirtualIps(List.of(), false),
                 problemFinder.find(member, recorded, role));

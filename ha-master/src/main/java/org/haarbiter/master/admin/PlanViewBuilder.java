@@ -17,6 +17,7 @@ import org.haarbiter.master.core.rules.failover.FailoverEstimate;
 import org.haarbiter.master.core.rules.failover.Readiness;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.policy.Durability;
+import org.haarbiter.master.core.state.policy.NoSyncReplicaPolicy;
 import org.jspecify.annotations.Nullable;
 
 /** Builds the API view of a switch plan, including DNS changes and the durations of the group's past switches. */
@@ -48,8 +49,17 @@ final class PlanViewBuilder {
                     "no member '" + target + "' in group '" + group.name() + "' (known: "
                             + String.join(", ", group.members().keySet()) + ")");
         }
+        List<String> warnings =
+                new ArrayList<>(plan.warnings().stream().map(Problem::text).toList());
+        boolean blocksWrites = false;
         List<PlanView.Candidate> candidates = new ArrayList<>();
         for (SwitchPlan.Candidate candidate : plan.candidates()) {
+            if (!candidate.stranded().isEmpty()) {
+                String name = candidate.member().name();
+                warnings.add(String.join(", ", candidate.stranded()) + " could not replicate from " + name
+                        + ", which has purged transactions that they lack. See 'hactl status'.");
+                blocksWrites |= name.equals(plan.target()) && leavesNoSyncReplica(group, plan, candidate);
+            }
             candidates.add(new PlanView.Candidate(
                     candidate.member().name(),
                     candidate.member().site(),
@@ -80,10 +90,24 @@ final class PlanViewBuilder {
                 plan.message(),
                 candidates,
                 plan.accepted() ? describeDataLoss(group, plan) : "",
-                plan.warnings().stream().map(Problem::text).toList(),
+                warnings,
                 after == null ? List.of() : dnsChanges(desiredRecords.apply(group), desiredRecords.apply(after)),
-                outage(plan.switchover(), durations, failoverMillis),
+                blocksWrites
+                        ? new PlanView.Outage(
+                                null,
+                                "until an operator acts: no member could replicate from " + plan.target()
+                                        + " and acknowledge its commits")
+                        : outage(plan.switchover(), durations, failoverMillis),
                 timestampMillis);
+    }
+
+    private static boolean leavesNoSyncReplica(Group group, SwitchPlan plan, SwitchPlan.Candidate target) {
+        return group.commitsWait()
+                && group.policy().onNoSyncReplica() != NoSyncReplicaPolicy.DEGRADE
+                && (!plan.switchover() || target.stranded().contains(group.primary()))
+                && group.replicas().stream()
+                        .allMatch(replica -> replica.equals(target.member())
+                                || target.stranded().contains(replica.name()));
     }
 
     private static PlanView.Outage outage(boolean switchover, List<Long> durations, @Nullable Long failoverMillis) {

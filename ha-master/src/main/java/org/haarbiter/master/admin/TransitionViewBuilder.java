@@ -10,15 +10,18 @@ import org.haarbiter.common.api.TransitionView;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
+import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.common.model.report.PreparationStatus;
 import org.haarbiter.master.core.commands.TransitionCommands;
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.adoption.TransitionMembers;
 import org.haarbiter.master.core.rules.adoption.TransitionPlanner;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Transition;
+import org.haarbiter.master.core.state.history.ErrantHistory;
 import org.haarbiter.master.core.state.policy.Durability;
 import org.haarbiter.master.core.state.policy.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.policy.Policy;
@@ -138,6 +141,9 @@ final class TransitionViewBuilder {
                 notices.add(
                         "A replica that is repointed uses the agents' replication account, and the primary's member address as its source.");
             }
+            if (kind == ReplicationProtocol.MYSQL) {
+                describeErrant(snapshot, members, notices);
+            }
             if (kind == ReplicationProtocol.MARIADB
                     && !members.needing(Method.CONFIG_FILE).isEmpty()) {
                 notices.add("The arbiter's configuration also sets max_relay_log_size, from the next start.");
@@ -161,6 +167,27 @@ final class TransitionViewBuilder {
         }
         if (!(restartPrimary && noSwitchover)) {
             addStep(steps, "Turn on the verification of sources, one at a time: ", members.needingVerification());
+        }
+    }
+
+    /** The primary's own transactions do not count, because its report may be older than a replica's. */
+    private static void describeErrant(GroupSnapshot snapshot, TransitionMembers members, List<String> notices) {
+        ReceivedReport primary = snapshot.reportOf(members.primary());
+        for (String member : members.names()) {
+            ReceivedReport replica = snapshot.reportOf(member);
+            if (primary == null
+                    || replica == null
+                    || replica.report().protocol() != primary.report().protocol()) {
+                continue;
+            }
+            Position extra = replica.received().minus(primary.received());
+            Position errant =
+                    extra.minus(ErrantHistory.writtenBy(primary.report().serverId(), extra));
+            if (!errant.isEmpty()) {
+                notices.add(member + " has errant transactions (" + errant.abbreviated()
+                        + "). Once its binary logs have expired, no member could replicate from it. After the adoption, run 'hactl accept-errant "
+                        + snapshot.name() + " " + member + " --reason ...', which shows them first.");
+            }
         }
     }
 

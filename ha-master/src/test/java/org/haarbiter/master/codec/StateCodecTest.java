@@ -236,6 +236,8 @@ class StateCodecTest {
                 new MemberEntries.ServerKilled("g", "b", 5, KillReason.DRILL, "a drill", 6),
                 new MemberEntries.MemberUnfenced("g", "b", "me", "a new disk", 6),
                 new MemberEntries.RebuildFailed("g", 1, "b", "mysqlbinlog is missing", 6),
+                new MemberEntries.ErrantAccepted(
+                        "g", 1, "b", "3e11fa47-71ca-11e1-9e33-c80aa9429562:7", "me", "harmless", "FLUSH PRIVILEGES", 6),
                 new SwitchEntries.SwitchoverScheduled("g", new OperatorOverrides.Scheduled("b", 9, "me", "tonight"), 6),
                 new SwitchEntries.SwitchoverUnscheduled("g", 9, "me", "another night", 6),
                 new SwitchEntries.SwitchoverScheduled(

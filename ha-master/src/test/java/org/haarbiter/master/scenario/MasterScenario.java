@@ -241,6 +241,11 @@ final class MasterScenario {
                         requireLeader(line),
                         new AdminCommand.Fence(GROUP, line.argument(0, "member"), 0, "ann", "its disk is replaced"));
             case "saved" -> printSaved(line);
+            case "accept-errant" ->
+                submit(
+                        requireLeader(line),
+                        new AdminCommand.AcceptErrant(
+                                GROUP, line.argument(0, "member"), null, "ann", "they are harmless"));
             case "unfence" ->
                 submit(
                         requireLeader(line),
@@ -1278,6 +1283,12 @@ final class MasterScenario {
                                         + (goal.peers().leaseEnabled()
                                                 ? " (peer lease enabled)"
                                                 : " (peer lease not enabled yet)"))
+                + (goal.errant().inspect().isEmpty()
+                        ? ""
+                        : ", inspects " + goal.errant().inspect())
+                + (goal.errant().accept().isEmpty()
+                        ? ""
+                        : ", records " + goal.errant().accept())
                 + (task == null || task.action() == Action.PLAN ? "" : ", task " + task.action())
                 + " (" + goal.reason() + ")";
     }

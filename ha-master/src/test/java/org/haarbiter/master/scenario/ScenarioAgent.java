@@ -25,6 +25,7 @@ import org.haarbiter.common.model.report.ConfigSnapshot;
 import org.haarbiter.common.model.report.ConnectivityFailure;
 import org.haarbiter.common.model.report.DataContents;
 import org.haarbiter.common.model.report.DataValidity;
+import org.haarbiter.common.model.report.ErrantInspection;
 import org.haarbiter.common.model.report.Heartbeat;
 import org.haarbiter.common.model.report.KillReason;
 import org.haarbiter.common.model.report.MemberReport;
@@ -131,6 +132,7 @@ final class ScenarioAgent {
     private long leaseRequestMillis = -1;
     private DataValidity validity = DataValidity.VALID;
     private String errantTransactions = "";
+    private ErrantInspection inspection = ErrantInspection.NONE;
     private String purged = "";
     private long electedTerm;
     long configEpoch;
@@ -355,6 +357,12 @@ final class ScenarioAgent {
             case "cause" ->
                 cause = StateCause.valueOf(value.toUpperCase(Locale.ROOT).replace('-', '_'));
             case "paused" -> pausedMillis = line.millis(value, "a pause");
+            case "inspecting" -> inspection = ErrantInspection.running(GtidShorthand.expand(value));
+            case "inspected" ->
+                inspection = new ErrantInspection(GtidShorthand.expand(value), true, "", List.of(), true, "");
+            case "harmless" ->
+                inspection = new ErrantInspection(
+                        inspection.gtids(), true, "", List.of(), false, GtidShorthand.expand(value));
             case "errant" -> errantTransactions = value.replace('_', ' ');
             case "blocker" -> blockers = problems(Severity.WARNING, value);
             case "blocker-code" -> blockers = List.of(Problem.critical(ProblemCode.valueOf(value), "A blocker.", ""));
@@ -608,16 +616,17 @@ final class ScenarioAgent {
                         List.of(),
                         problems,
                         new CheckResults(
-                                blockers,
-                                connectivityFailures,
-                                config,
-                                rejectsReads,
-                                reports(ProblemCode.DELAYED_REPLICA),
-                                reports(ProblemCode.REDIS_SENTINEL_ATTACHED),
-                                reports(ProblemCode.BACKUP_PORT_UNAVAILABLE),
-                                reports(ProblemCode.SEMI_SYNC_PLUGIN_MISSING),
-                                reports(ProblemCode.UNSAFE_SERVER_SETTING),
-                                reports(ProblemCode.RECEIVING_LARGE_TRANSACTION)),
+                                        blockers,
+                                        connectivityFailures,
+                                        config,
+                                        rejectsReads,
+                                        reports(ProblemCode.DELAYED_REPLICA),
+                                        reports(ProblemCode.REDIS_SENTINEL_ATTACHED),
+                                        reports(ProblemCode.BACKUP_PORT_UNAVAILABLE),
+                                        reports(ProblemCode.SEMI_SYNC_PLUGIN_MISSING),
+                                        reports(ProblemCode.UNSAFE_SERVER_SETTING),
+                                        reports(ProblemCode.RECEIVING_LARGE_TRANSACTION))
+                                .withErrant(inspection),
                         finishedTask == null
                                 ? null
                                 : new PreparationStatus(

@@ -238,6 +238,26 @@ final class MutantCatalog {
                     "loggedMember.rebuildFailure() != null",
                     "group.epoch() < 0"),
             scenarioMutant(
+                    "a write of the primary is accepted as an errant transaction",
+                    master("observed/ErrantGtids"),
+                    "Position errant = extra.minus(group.committedPart(extra));",
+                    "Position errant = extra;"),
+            scenarioMutant(
+                    "a member may skip all that the primary has purged",
+                    master("observed/ErrantGtids"),
+                    "MysqlGtidSet.parse(group.history().errant().promoted()).intersect(primary.purged())",
+                    "primary.purged()"),
+            scenarioMutant(
+                    "an accepted GTID stays accepted although the primary may reuse it",
+                    master("state/history/ErrantHistory"),
+                    "before.minus(reusable).toString()",
+                    "before.toString()"),
+            scenarioMutant(
+                    "an agent vouches for another server's errant transaction",
+                    master("state/history/ErrantHistory"),
+                    "return position.guaranteedPart(List.of(server), MysqlGtidSet.parse(\"\"));",
+                    "return position;"),
+            scenarioMutant(
                     "the leader grants a longer lease than it waits for",
                     master("observed/LeaseLedger"),
                     "arrivedNanos - shortenedNanos",

@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param otherMembers the addresses of the group's other members, by name, for the agent's periodic connectivity check
  * @param stamp the latest decision that this goal is based on; {@link EpochStamp#NONE} if the group is not adopted
  * @param task the work on the server's settings; null unless an adoption or a release is planned or in progress
+ * @param errant what to do about errant transactions
  */
 public record Goal(
         long term,
@@ -25,15 +26,15 @@ public record Goal(
         String reason,
         SortedMap<String, HostPort> otherMembers,
         EpochStamp stamp,
-        @Nullable PreparationTask task) {
-
+        @Nullable PreparationTask task,
+        ErrantGoal errant) {
     public Goal {
         otherMembers = Collections.unmodifiableSortedMap(new TreeMap<>(otherMembers));
     }
 
     /** Creates a goal without other members, a stamp or a task. */
     public Goal(long term, long epoch, RoleGoal target, String reason) {
-        this(term, epoch, target, reason, Collections.emptySortedMap(), EpochStamp.NONE, null);
+        this(term, epoch, target, reason, Collections.emptySortedMap(), EpochStamp.NONE, null, ErrantGoal.NONE);
     }
 
     /** The goal of a member whose group was released at this epoch. */
@@ -90,22 +91,29 @@ public record Goal(
 
     /** A copy with this role. */
     public Goal withTarget(RoleGoal newTarget) {
-        return new Goal(term, epoch, newTarget, reason, otherMembers, stamp, task);
+        return new Goal(term, epoch, newTarget, reason, otherMembers, stamp, task, errant);
     }
 
     /** A copy with these other members. */
     public Goal withOtherMembers(SortedMap<String, HostPort> members) {
-        return new Goal(term, epoch, target, reason, members, stamp, task);
+        return new Goal(term, epoch, target, reason, members, stamp, task, errant);
     }
 
     /** A copy with this stamp. */
     public Goal withStamp(EpochStamp newStamp) {
-        return new Goal(term, epoch, target, reason, otherMembers, newStamp, task);
+        return new Goal(term, epoch, target, reason, otherMembers, newStamp, task, errant);
+    }
+
+    /** A copy with this work on errant transactions. */
+    public Goal withErrant(ErrantGoal newErrant) {
+        return newErrant.equals(errant)
+                ? this
+                : new Goal(term, epoch, target, reason, otherMembers, stamp, task, newErrant);
     }
 
     /** A copy with this task. */
     public Goal withTask(@Nullable PreparationTask newTask) {
-        return new Goal(term, epoch, target, reason, otherMembers, stamp, newTask);
+        return new Goal(term, epoch, target, reason, otherMembers, stamp, newTask, errant);
     }
 
     /** A copy with this {@link #primaryPosition}; this goal unless it is a replica's. */

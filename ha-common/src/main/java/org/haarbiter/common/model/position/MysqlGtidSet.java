@@ -137,7 +137,7 @@ public final class MysqlGtidSet implements Position {
     }
 
     /** True if the text is a UUID in lower case. Each heartbeat has several UUIDs, so no regular expression is used. */
-    private static boolean isUuid(String text) {
+    public static boolean isUuid(String text) {
         return text.length() == UUID_LENGTH && isUuid(text, 0);
     }
 
@@ -197,6 +197,19 @@ public final class MysqlGtidSet implements Position {
             }
         }
         return false;
+    }
+
+    /** The first transactions of the set, each as a value for {@code gtid_next}. */
+    public List<String> first(int limit) {
+        List<String> gtids = new ArrayList<>();
+        sources().forEach((source, ranges) -> {
+            for (Range range : ranges) {
+                for (long number = range.first(); number <= range.last() && gtids.size() < limit; number++) {
+                    gtids.add(source + ":" + number);
+                }
+            }
+        });
+        return gtids;
     }
 
     @Override

@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param unsafeSettings true if the server's settings can lose acknowledged writes in a crash
  * @param receivingLargeTransaction true if a replica is making progress within one transaction, which its position does
  *     not show
+ * @param errant what the server's errant transactions contain
  */
 public record CheckResults(
         List<Problem> blockers,
@@ -35,13 +36,40 @@ public record CheckResults(
         boolean backupPortUnavailable,
         boolean semiSyncMissing,
         boolean unsafeSettings,
-        boolean receivingLargeTransaction) {
+        boolean receivingLargeTransaction,
+        ErrantInspection errant) {
     /** No check has found anything. */
     public static final CheckResults NONE = of(List.of(), ConfigSnapshot.UNKNOWN);
 
     public CheckResults {
         blockers = List.copyOf(blockers);
         connectivityFailures = Collections.unmodifiableSortedMap(new TreeMap<>(connectivityFailures));
+    }
+
+    /** Creates results without an inspection of errant transactions. */
+    public CheckResults(
+            List<Problem> blockers,
+            SortedMap<String, ConnectivityFailure> connectivityFailures,
+            ConfigSnapshot config,
+            boolean rejectsReads,
+            boolean delayed,
+            boolean sentinelAttached,
+            boolean backupPortUnavailable,
+            boolean semiSyncMissing,
+            boolean unsafeSettings,
+            boolean receivingLargeTransaction) {
+        this(
+                blockers,
+                connectivityFailures,
+                config,
+                rejectsReads,
+                delayed,
+                sentinelAttached,
+                backupPortUnavailable,
+                semiSyncMissing,
+                unsafeSettings,
+                receivingLargeTransaction,
+                ErrantInspection.NONE);
     }
 
     /** The results of checks that have found nothing but these blockers and this configuration. */
@@ -74,7 +102,8 @@ public record CheckResults(
                 backupPortUnavailable,
                 semiSyncMissing,
                 unsafeSettings,
-                receivingLargeTransaction);
+                receivingLargeTransaction,
+                errant);
     }
 
     /** A copy with this value of {@link #rejectsReads}. */
@@ -89,6 +118,23 @@ public record CheckResults(
                 backupPortUnavailable,
                 semiSyncMissing,
                 unsafeSettings,
-                receivingLargeTransaction);
+                receivingLargeTransaction,
+                errant);
+    }
+
+    /** A copy with this inspection. */
+    public CheckResults withErrant(ErrantInspection inspection) {
+        return new CheckResults(
+                blockers,
+                connectivityFailures,
+                config,
+                rejectsReads,
+                delayed,
+                sentinelAttached,
+                backupPortUnavailable,
+                semiSyncMissing,
+                unsafeSettings,
+                receivingLargeTransaction,
+                inspection);
     }
 }

@@ -40,6 +40,7 @@ public final class CommandTable {
             onGroup(AdminCommand.Fence.class, MemberCommands::fence),
             onGroup(AdminCommand.Unfence.class, MemberCommands::unfence),
             onGroup(AdminCommand.Rebuild.class, MemberCommands::rebuild),
+            onGroup(AdminCommand.AcceptErrant.class, MemberCommands::acceptErrant),
             onGroup(AdminCommand.StartDowntime.class, MemberCommands::startDowntime),
             onGroup(AdminCommand.EndDowntime.class, MemberCommands::endDowntime),
             new Handler<>(

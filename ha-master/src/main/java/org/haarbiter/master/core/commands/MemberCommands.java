@@ -10,10 +10,13 @@ import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.ConfigSnapshot;
 import org.haarbiter.common.model.report.DataContents;
+import org.haarbiter.common.model.report.ErrantInspection;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.EligibilityCheck;
+import org.haarbiter.master.core.observed.ErrantGtids;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -290,6 +293,57 @@ final class MemberCommands {
                                         + String.join(
                                                 ", ",
                                                 group.maintenance().downtimes().keySet()) + " is)"));
+    }
+
+    static CommandOutcome acceptErrant(GroupSnapshot snapshot, Group group, AdminCommand.AcceptErrant command) {
+        String name = command.member();
+        if (group.protocol() != ReplicationProtocol.MYSQL) {
+            return CommandOutcome.rejected("only MySQL can record a transaction without executing it ("
+                    + (group.protocol() == ReplicationProtocol.MARIADB
+                            ? "the agent of a MariaDB replica passes over its FLUSH, ANALYZE and OPTIMIZE statements by itself; after any other, "
+                            : "")
+                    + "rebuild the member)");
+        }
+        if (!group.members().containsKey(name)) {
+            return SwitchoverInitiator.rejectUnknownMember(group, name);
+        }
+        if (!(group.phase() instanceof Phase.Steady)) {
+            return SwitchoverInitiator.rejectInProgress(group);
+        }
+        ReceivedReport member = snapshot.runningReport(name);
+        if (member == null || !snapshot.isPrimaryHealthy()) {
+            return CommandOutcome.rejected((member == null
+                            ? name + " is not known to be running"
+                            : group.primary() + " is not known to be writable")
+                    + " (hactl why " + group.name() + ")");
+        }
+        Position errant = ErrantGtids.of(snapshot, member);
+        if (errant.isEmpty()) {
+            return CommandOutcome.rejected(name + " has no errant transactions that can be accepted");
+        }
+        if (errant.transactions() > ErrantGtids.MAX_ACCEPTED && !name.equals(group.primary())) {
+            return CommandOutcome.rejected(name + " has " + errant.transactions() + " errant transactions (at most "
+                    + ErrantGtids.MAX_ACCEPTED + " can be accepted; rebuild the member)");
+        }
+        if (command.gtids() != null && !errant.toString().equals(command.gtids())) {
+            return CommandOutcome.rejected("the errant transactions of " + name + " are " + errant.abbreviated()
+                    + " now (stop what writes to it, and repeat the command)");
+        }
+        ErrantInspection inspection = ErrantGtids.inspection(errant, member);
+        String warning = ErrantGtids.warning(errant, member);
+        String statements = inspection == null ? "" : String.join("; ", inspection.statements());
+        return CommandOutcome.accepted(
+                new MemberEntries.ErrantAccepted(
+                        group.name(),
+                        group.epoch(),
+                        name,
+                        errant.toString(),
+                        command.actor(),
+                        command.reason(),
+                        (warning + " " + statements).strip(),
+                        snapshot.timestampMillis()),
+                "the other members record " + errant.abbreviated() + " without executing anything"
+                        + (warning.isEmpty() ? "" : ". " + warning));
     }
 
     static CommandOutcome rebuild(GroupSnapshot snapshot, Group group, AdminCommand.Rebuild command) {

@@ -10,6 +10,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.master.core.observed.EligibilityCheck;
+import org.haarbiter.master.core.observed.ErrantGtids;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.selection.CandidateRanking;
@@ -63,8 +64,9 @@ public record SwitchPlan(
      * @param electable whether the member may be selected automatically; otherwise an operator must name it
      * @param missing how far this member's received position is behind the primary's last reported one; -1 if either
      *     has not reported
+     * @param stranded the members that could not replicate from it, because they lack transactions that it has purged
      */
-    public record Candidate(Member member, String rejection, boolean electable, long missing) {}
+    public record Candidate(Member member, String rejection, boolean electable, long missing, List<String> stranded) {}
 
     /**
      * Creates a plan.
@@ -150,7 +152,8 @@ public record SwitchPlan(
                 member,
                 outcome.entry() == null ? outcome.message() : "",
                 EligibilityCheck.isElectable(snapshot, member),
-                lastReport == null || primary == null ? -1 : primary.received().countAheadOf(lastReport.received()));
+                lastReport == null || primary == null ? -1 : primary.received().countAheadOf(lastReport.received()),
+                lastReport == null ? List.of() : ErrantGtids.strandedBy(snapshot, lastReport));
     }
 
     /**

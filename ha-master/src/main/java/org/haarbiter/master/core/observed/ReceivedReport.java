@@ -64,7 +64,8 @@ public record ReceivedReport(
     public Position errantRelativeTo(ReceivedReport primary, Group group) {
         Position fork = group.reusedBeyond(report.member());
         if (fork == null || report.protocol() != group.protocol()) {
-            return errantRelativeTo(primary);
+            // The primary may be unable to commit the accepted ones until this member acknowledges its commits.
+            return group.withoutAcceptedErrant(errantRelativeTo(primary));
         }
         Position shared = fork.intersect(primary.received);
         Position extra = received.minus(shared);

@@ -14,6 +14,7 @@ import org.haarbiter.master.core.rules.failover.IsolatedPrimaryRule;
 import org.haarbiter.master.core.rules.failover.PrimaryUnreachableRule;
 import org.haarbiter.master.core.rules.failover.PromotionRules;
 import org.haarbiter.master.core.rules.goals.AdditionRules;
+import org.haarbiter.master.core.rules.membership.HarmlessErrantRule;
 import org.haarbiter.master.core.rules.membership.MemberJoinRule;
 import org.haarbiter.master.core.rules.membership.MembershipRules;
 import org.haarbiter.master.core.rules.membership.RebuildRules;
@@ -197,6 +198,10 @@ public enum Rule {
             snapshot -> snapshot.adopted().protocol().electsPrimary()
                     ? ShardRules.checkJoin(snapshot)
                     : MemberJoinRule.check(snapshot)),
+    ACCEPT_HARMLESS_ERRANT(
+            "An errant transaction of a MySQL member is accepted if its binary log shows that it is the statement that Debian's package runs at each update. The primary then commits an empty transaction with its GTID.",
+            Scope.NOT_SHARDS,
+            HarmlessErrantRule::check),
     MEMBER_RESYNC(
             "A fenced Redis member with writes that the primary is missing saves its data and does a full resync, unless the rebuild policy is manual.",
             Scope.NOT_SHARDS,

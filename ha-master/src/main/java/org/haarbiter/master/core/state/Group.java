@@ -14,12 +14,14 @@ import java.util.stream.Stream;
 import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.position.MysqlGtidSet;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.state.audit.AuditEvent;
 import org.haarbiter.master.core.state.dns.ServingMembers;
 import org.haarbiter.master.core.state.dns.TrafficClass;
 import org.haarbiter.master.core.state.history.ConsecutiveFailovers;
+import org.haarbiter.master.core.state.history.ErrantHistory;
 import org.haarbiter.master.core.state.history.Fork;
 import org.haarbiter.master.core.state.history.LoggedKills;
 import org.haarbiter.master.core.state.history.MembershipHistory;
@@ -151,6 +153,7 @@ public record Group(
      * @param membership the accepted and the removed members
      * @param stamps the stamps that the log has issued
      * @param kills the kills of its servers that the audit log has
+     * @param errant the errant transactions that members may skip
      */
     public record History(
             ConsecutiveFailovers consecutiveFailovers,
@@ -158,7 +161,8 @@ public record Group(
             ServerIdHistory serverIds,
             MembershipHistory membership,
             StampHistory stamps,
-            LoggedKills kills) {
+            LoggedKills kills,
+            ErrantHistory errant) {
         /** The history of a group of which nothing is known. */
         public static final History UNKNOWN = new History(
                 ConsecutiveFailovers.NONE,
@@ -166,7 +170,8 @@ public record Group(
                 ServerIdHistory.NONE,
                 MembershipHistory.NONE,
                 StampHistory.NONE,
-                LoggedKills.NONE);
+                LoggedKills.NONE,
+                ErrantHistory.NONE);
     }
 
     public String primary() {
@@ -756,6 +761,18 @@ public record Group(
         return history.writerHistory().isKnown()
                 ? position.guaranteedPart(history.writerHistory().newestWriter(), parsedMinPosition())
                 : position;
+    }
+
+    Group withErrantHistory(ErrantHistory errant) {
+        return with(builder -> builder.errant = errant);
+    }
+
+    /** The position without the errant transactions that have been accepted. */
+    public Position withoutAcceptedErrant(Position position) {
+        String accepted = history.errant().accepted();
+        return accepted.isEmpty() || !(position instanceof MysqlGtidSet)
+                ? position
+                : position.minus(protocol.parse(accepted));
     }
 
     Group withPendingHooks(PendingHooks newPendingHooks) {

@@ -5,6 +5,7 @@ import java.util.SortedSet;
 import org.haarbiter.master.core.state.dns.ServingMembers;
 import org.haarbiter.master.core.state.dns.TrafficClass;
 import org.haarbiter.master.core.state.history.ConsecutiveFailovers;
+import org.haarbiter.master.core.state.history.ErrantHistory;
 import org.haarbiter.master.core.state.history.LoggedKills;
 import org.haarbiter.master.core.state.history.MembershipHistory;
 import org.haarbiter.master.core.state.history.ServerIdHistory;
@@ -45,6 +46,7 @@ final class GroupBuilder {
     MembershipHistory membership;
     StampHistory stamps;
     LoggedKills kills;
+    ErrantHistory errant;
 
     @Nullable
     UnfinishedSwitch unfinishedSwitch;
@@ -76,6 +78,7 @@ final class GroupBuilder {
         this.pendingHooks = original.pendingHooks();
         this.unfinishedSwitch = original.unfinishedSwitch();
         this.kills = original.history().kills();
+        this.errant = original.history().errant();
         this.membership = original.history().membership();
         this.stamps = original.history().stamps();
     }
@@ -100,7 +103,7 @@ final class GroupBuilder {
                 phase,
                 members,
                 new Group.Maintenance(pause, downtimes, overrides),
-                new Group.History(consecutiveFailovers, writerHistory, serverIds, membership, stamps, kills),
+                new Group.History(consecutiveFailovers, writerHistory, serverIds, membership, stamps, kills, errant),
                 new Group.DnsState(classes, serving, publishedEpoch),
                 pendingHooks,
                 unfinishedSwitch);

@@ -19,6 +19,7 @@ import org.haarbiter.master.core.state.audit.SwitchStep;
 import org.haarbiter.master.core.state.dns.ServingMembers;
 import org.haarbiter.master.core.state.dns.TrafficClass;
 import org.haarbiter.master.core.state.history.ConsecutiveFailovers;
+import org.haarbiter.master.core.state.history.ErrantHistory;
 import org.haarbiter.master.core.state.history.LoggedKills;
 import org.haarbiter.master.core.state.history.MembershipHistory;
 import org.haarbiter.master.core.state.history.Revisions;
@@ -117,7 +118,8 @@ public final class MemberEntries {
                             : ServerIdHistory.NONE,
                     MembershipHistory.NONE,
                     new StampHistory(id, secretId, epoch, Revisions.NONE),
-                    outdated == null ? LoggedKills.NONE : outdated.history().kills());
+                    outdated == null ? LoggedKills.NONE : outdated.history().kills(),
+                    ErrantHistory.NONE);
         }
 
         @Override
@@ -601,6 +603,34 @@ public final class MemberEntries {
     private static @Nullable AutoRebuild autoRebuild(Group group, String member) {
         Member known = group.members().get(member);
         return known == null ? null : known.autoRebuild();
+    }
+
+    /**
+     * Errant transactions of a MySQL member become part of the group's history, without their changes.
+     *
+     * @param evidence what they contain, as far as that is known
+     */
+    @LogEntry.Kind("errant-accepted")
+    public record ErrantAccepted(
+            String group,
+            long epoch,
+            String member,
+            String gtids,
+            String actor,
+            String reason,
+            String evidence,
+            long timestampMillis)
+            implements AtEpoch {
+        @Override
+        public @Nullable GroupChange change(Group current, ClusterState state, long index) {
+            if (!current.phase().isSteady() || current.protocol() != ReplicationProtocol.MYSQL) {
+                return null;
+            }
+            Group next = current.withErrantHistory(current.history().errant().withAccepted(gtids));
+            String message = "the errant transactions " + gtids + " of " + member + " are accepted: " + reason;
+            return GroupChange.of(next, message, "member", member, "evidence", evidence)
+                    .by(actor);
+        }
     }
 
     /**

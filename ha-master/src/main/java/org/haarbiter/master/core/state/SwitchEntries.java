@@ -13,6 +13,7 @@ import java.util.TreeSet;
 import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.master.core.state.audit.Detection;
 import org.haarbiter.master.core.state.audit.SwitchFacts;
 import org.haarbiter.master.core.state.audit.WriteOutage;
@@ -379,6 +380,10 @@ public final class SwitchEntries {
             if (current.protocol().gtidBased()) {
                 ServerIdHistory serverIds = current.history().serverIds();
                 next = next.withServerIds(serverIds.withPrimary(candidate, writerId, target, current.protocol()));
+            }
+            if (current.protocol() == ReplicationProtocol.MYSQL) {
+                next = next.withErrantHistory(
+                        current.history().errant().withCandidate(writerId, target, current.committedPart(target)));
             }
             // The new primary has no peer list yet, so it cannot get a peer lease at this epoch until the log records
             // one.

@@ -12,6 +12,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedSet;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
@@ -25,6 +27,7 @@ import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.haarbiter.testkit.server.SqlServer;
 import org.haarbiter.testkit.workload.WriteWorkload;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -207,6 +210,115 @@ class RebuildIT {
                     .endsWith("SIDE_DISABLED");
         }
         WorkDirectories.delete(workDir);
+    }
+
+    /** Those of a package's update, those of a client, and purged ones that block writes. */
+    @Test
+    void errantTransactionsAreAcceptedWithoutCopy() throws Exception {
+        Path workDir = WorkDirectories.create("ha-arbiter-errant-");
+        System.out.println("logs are kept in " + workDir + " if this fails");
+        try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.MYSQL, workDir, false)
+                .withOneMaster()
+                .withMembers(MEMBERS)
+                .withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
+            List<SqlServer> replicas = replicas(cluster, cluster.recover(TIMEOUT));
+            SqlServer primary = cluster.awaitSteady(TIMEOUT);
+            acceptPackageUpdates(cluster, primary, replicas);
+            acceptRowChange(cluster, primary, replicas.get(0));
+            acceptPurgedAfterFailover(cluster, primary, replicas);
+            assertThat(cluster.api().events()).noneMatch(event -> event.kind().equals("rebuild-started"));
+        }
+        WorkDirectories.delete(workDir);
+    }
+
+    private static void acceptPackageUpdates(TestCluster cluster, SqlServer primary, List<SqlServer> replicas)
+            throws Exception {
+        String install = "INSTALL PLUGIN auth_socket SONAME 'auth_socket.so'";
+        String account = " USER 'debian-sys-maint'@'localhost' IDENTIFIED WITH 'auth_socket' AS 'root'";
+        primary.executeAsRoot(install);
+        for (SqlServer replica : replicas) {
+            writeLocally(replica, install);
+        }
+        primary.executeAsRoot("CREATE" + account);
+        for (SqlServer replica : replicas) {
+            awaitTransactions(primary, replica);
+            writeLocally(replica, "ALTER" + account);
+        }
+        for (SqlServer replica : replicas) {
+            awaitTransactions(replica, primary);
+        }
+        assertThat(cluster.api().events())
+                .filteredOn(event -> event.kind().equals("errant-accepted"))
+                .hasSize(2);
+    }
+
+    private static void acceptRowChange(TestCluster cluster, SqlServer primary, SqlServer replica) throws Exception {
+        writeLocally(replica, "INSERT INTO app.writes VALUES (700001)");
+        awaitOutput(cluster, "hactl accept-errant members " + replica.name(), "status");
+        CommandOutput shown =
+                HactlRunner.capture(cluster, "accept-errant", TestCluster.GROUP, replica.name(), "--reason", "test");
+        assertThat(shown.out())
+                .as(shown.combined())
+                .contains("inserted rows into `app`.`writes`")
+                .doesNotContain("700001");
+        assertThat(shown.err()).contains("They changed rows", "--yes");
+        runCommand(cluster, "accept-errant", replica, "--yes");
+        awaitTransactions(replica, primary);
+        assertThat(primary.queryAsRoot(COUNT_QUERY + " WHERE id=700001")).isEqualTo("0");
+    }
+
+    private static void acceptPurgedAfterFailover(TestCluster cluster, SqlServer oldPrimary, List<SqlServer> replicas)
+            throws Exception {
+        for (SqlServer replica : replicas) {
+            awaitTransactions(oldPrimary, replica);
+            writeLocally(replica, "FLUSH PRIVILEGES");
+            purgeLogs(replica);
+        }
+        awaitOutput(cluster, "no member could replicate from it", "status");
+        awaitOutput(cluster, "until an operator acts", "plan", TestCluster.GROUP, "--failover");
+
+        oldPrimary.kill9();
+        SqlServer primary = cluster.server(cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "has a new primary",
+                        TIMEOUT,
+                        g -> !g.primary().equals(oldPrimary.name()) && g.phase().equals("steady"))
+                .primary());
+        FutureTask<Void> write = new FutureTask<>(() -> {
+            primary.executeAsRoot("INSERT INTO app.writes VALUES (1)");
+            return null;
+        });
+        new Thread(write).start();
+        awaitOutput(cluster, "hactl accept-errant members " + primary.name(), "status");
+        awaitOutput(cluster, "one write has waited", "status");
+        assertThat(write).isNotDone();
+        runCommand(cluster, "accept-errant", primary, "--yes");
+        write.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+
+        oldPrimary.restart();
+        cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "has the old primary as a replica",
+                        TIMEOUT,
+                        g -> member(g, oldPrimary).healthy());
+        awaitTransactions(primary, oldPrimary);
+    }
+
+    private static void awaitOutput(TestCluster cluster, String text, String... command) {
+        Polling.await("hactl " + command[0] + " prints '" + text + "'", TIMEOUT)
+                .pollInterval(Duration.ofMillis(500))
+                .untilAsserted(() -> assertThat(
+                                HactlRunner.capture(cluster, command).out().replaceAll("\\s+", " "))
+                        .contains(text));
+    }
+
+    private static void awaitTransactions(SqlServer source, SqlServer target) throws Exception {
+        String executed = source.queryAsRoot("SELECT @@gtid_executed");
+        Polling.await(target + " has the transactions of " + source, TIMEOUT)
+                .until(() -> target.queryAsRoot("SELECT GTID_SUBSET('" + executed + "', @@gtid_executed)")
+                        .equals("1"));
     }
 
     private static List<SqlServer> replicas(TestCluster cluster, GroupView group) {

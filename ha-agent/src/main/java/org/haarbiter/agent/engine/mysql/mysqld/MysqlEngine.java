@@ -22,6 +22,7 @@ import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.RebuildOptions;
 import org.haarbiter.agent.engine.mysql.SqlEngine;
+import org.haarbiter.agent.engine.mysql.SqlQueries;
 import org.haarbiter.agent.engine.mysql.StatusReader;
 import org.haarbiter.agent.engine.mysql.checks.CheckRunner;
 import org.haarbiter.agent.engine.mysql.checks.EventScheduler;
@@ -32,6 +33,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+import org.haarbiter.agent.engine.mysql.rebuild.ErrantInspector;
 import org.haarbiter.agent.engine.mysql.rebuild.ErrantTransactionExporter;
 import org.haarbiter.agent.engine.mysql.rebuild.ExternalTools;
 import org.haarbiter.agent.engine.mysql.rebuild.MysqlClone;
@@ -45,6 +47,7 @@ import org.haarbiter.agent.engine.mysql.workarounds.ShutdownGuard;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.MysqlGtidSet;
+import org.haarbiter.common.model.report.ErrantInspection;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
@@ -66,6 +69,8 @@ public final class MysqlEngine extends SqlEngine {
     private final MysqlPromoter promoter;
     private final MysqlReplica replica;
     private final BinlogTruncator truncator;
+    private final MysqlGtidRecorder gtidRecorder;
+    private final ErrantInspector errantInspector;
 
     /** Starts monitoring. The server need not be running yet. */
     public MysqlEngine(MysqlSettings settings) {
@@ -74,6 +79,9 @@ public final class MysqlEngine extends SqlEngine {
         this.statusReader = new MysqlStatusReader(parts, relayLogRepair);
         this.waitingCommits = new MysqlWaitingCommits(parts, statusReader);
         this.fence = new MysqlFence(parts);
+        this.gtidRecorder = new MysqlGtidRecorder(parts);
+        this.errantInspector =
+                new ErrantInspector(rebuilds, SqlQueries.BINARY_LOGS.map(logs -> logs.paths(settings.dataDirectory())));
         this.applier = new MysqlApplier(parts, waitingCommits);
         this.promoter = new MysqlPromoter(parts, statusReader, waitingCommits, applier);
         this.replica = new MysqlReplica(
@@ -151,7 +159,15 @@ public final class MysqlEngine extends SqlEngine {
     @Override
     protected Observation afterProbe(Observation observation) {
         waitingCommits.afterProbe(observation);
-        return observation;
+        ErrantInspection inspection = errantInspector.result();
+        return inspection.equals(observation.checks().errant())
+                ? observation
+                : observation.withChecks(observation.checks().withErrant(inspection));
+    }
+
+    @Override
+    protected void onClose() {
+        errantInspector.close();
     }
 
     @Override
@@ -218,6 +234,23 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     // Errant transactions and rebuilds.
+
+    @Override
+    public void inspectErrantTransactions(String gtids) {
+        errantInspector.request(gtids);
+    }
+
+    @Override
+    public void commitEmptyTransactions(String gtids, BooleanSupplier leaseValid, Duration timeout)
+            throws EngineException {
+        gtidRecorder.commitEmpty(MysqlGtidSet.parse(gtids), leaseValid, Deadline.after(timeout));
+    }
+
+    @Override
+    public void skipPurgedTransactions(String gtids, Duration timeout) throws EngineException {
+        rebuilds.requireCompleteData("recording the accepted errant transactions");
+        gtidRecorder.addToPurged(MysqlGtidSet.parse(gtids), Deadline.after(timeout));
+    }
 
     @Override
     protected ErrantTransactionExporter.@Nullable Selection errantTransactions(

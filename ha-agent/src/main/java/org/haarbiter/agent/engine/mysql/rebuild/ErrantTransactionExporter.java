@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ErrantTransactions;
@@ -186,12 +187,37 @@ public final class ErrantTransactionExporter {
     private void print(
             String operation, Path program, List<String> options, List<Path> logs, Path output, Deadline deadline)
             throws EngineException {
+        Invocation invocation = invocation(program, options, logs);
+        ExternalTools.run(operation, invocation.command(), invocation.environment(), output, deadline);
+    }
+
+    /**
+     * Passes what the program prints with these options to the reader, line by line, and writes no file.
+     *
+     * @param logs the server's binary logs, oldest first
+     * @param reader returns false once it has seen enough
+     */
+    void read(List<Path> logs, List<String> options, Predicate<String> reader, Deadline deadline)
+            throws EngineException {
+        String operation = "reading the binary logs";
+        try {
+            Path program = tools.find(selection.program());
+            Invocation invocation =
+                    invocation(program, options, logs.subList(firstRelevantLog(program, logs, deadline), logs.size()));
+            ExternalTools.read(operation, invocation.command(), invocation.environment(), reader, deadline);
+        } catch (IOException e) {
+            throw new EngineException(operation + ": " + ErrorText.of(e), e);
+        }
+    }
+
+    private record Invocation(List<String> command, Map<String, String> environment) {}
+
+    private Invocation invocation(Path program, List<String> options, List<Path> logs) {
         List<String> command = new ArrayList<>(List.of(program.toString(), ExternalTools.NO_DEFAULTS));
         command.addAll(options);
         if (!needsServer(logs)) {
             logs.forEach(log -> command.add(log.toString()));
-            ExternalTools.run(operation, command, output, deadline);
-            return;
+            return new Invocation(command, Map.of());
         }
         Login reader = login.get();
         command.addAll(List.of(
@@ -202,8 +228,7 @@ public final class ErrantTransactionExporter {
             command.add("--to-last-log");
         }
         command.add(String.valueOf(logs.get(0).getFileName()));
-        ExternalTools.run(
-                operation, command, Map.of("MYSQL_PWD", reader.account().password()), output, deadline);
+        return new Invocation(command, Map.of("MYSQL_PWD", reader.account().password()));
     }
 
     /** True if one of the logs is encrypted, or cannot be opened by the agent. */

@@ -1,6 +1,7 @@
 package org.haarbiter.agent.engine.mysql.rebuild;
 
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -9,6 +10,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ServerCommands;
@@ -37,6 +41,7 @@ public final class ExternalTools {
 
     private static final List<String> NICE = List.of("nice", "-n", "39");
     private static final Duration VERSION_TIMEOUT = Duration.ofSeconds(10);
+    private static final int MAX_LINE_BYTES = 500;
 
     private final @Nullable Path directory;
     private final SqlDialect dialect;
@@ -182,6 +187,70 @@ public final class ExternalTools {
         } finally {
             deleteQuietly(errorLog);
         }
+    }
+
+    /**
+     * Runs the command, and passes the start of each line of its output to the reader.
+     *
+     * @param reader returns false to end the command
+     * @throws EngineException if the command times out or fails before that
+     */
+    static void read(
+            String operation,
+            List<String> command,
+            Map<String, String> environment,
+            Predicate<String> reader,
+            Deadline deadline)
+            throws EngineException, IOException {
+        Path errorLog = createTempFile("stderr");
+        String name = operation + ": " + Path.of(command.get(0)).getFileName();
+        ProcessBuilder builder = new ProcessBuilder(atLowPriority(command))
+                .redirectInput(Path.of("/dev/null").toFile())
+                .redirectError(errorLog.toFile());
+        builder.environment().putAll(environment);
+        try {
+            Process process = ChildProcesses.start(builder);
+            // A read from the pipe has no timeout. Unlike the process, its handle leaves the pipe open.
+            CompletableFuture.delayedExecutor(deadline.remaining().toNanos(), TimeUnit.NANOSECONDS, Runnable::run)
+                    .execute(process.toHandle()::destroyForcibly);
+            try (InputStream output = process.getInputStream()) {
+                if (!readLines(output, reader)) {
+                    return;
+                }
+                if (deadline.hasPassed()) {
+                    throw new EngineException(name + " timed out");
+                }
+                int exitCode = ServerCommands.await(process, name, deadline.nanos());
+                if (exitCode != 0) {
+                    throw new EngineException(
+                            name + " exited with code " + exitCode + ": " + ServerCommands.tail(errorLog));
+                }
+            } finally {
+                process.destroyForcibly();
+            }
+        } finally {
+            deleteQuietly(errorLog);
+        }
+    }
+
+    /** Returns false if the reader did. A line can be as long as a statement, so only its start is kept. */
+    private static boolean readLines(InputStream input, Predicate<String> reader) throws IOException {
+        byte[] chunk = new byte[1 << 16];
+        byte[] line = new byte[MAX_LINE_BYTES];
+        int length = 0;
+        for (int count = input.read(chunk); count >= 0; count = input.read(chunk)) {
+            for (int i = 0; i < count; i++) {
+                if (chunk[i] == '\n') {
+                    if (!reader.test(new String(line, 0, length, StandardCharsets.UTF_8))) {
+                        return false;
+                    }
+                    length = 0;
+                } else if (length < line.length) {
+                    line[length++] = chunk[i];
+                }
+            }
+        }
+        return true;
     }
 
     static Path createTempFile(String purpose) throws EngineException {

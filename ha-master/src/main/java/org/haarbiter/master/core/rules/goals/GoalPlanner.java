@@ -9,6 +9,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerVersion;
+import org.haarbiter.common.model.goal.ErrantGoal;
 import org.haarbiter.common.model.goal.Goal;
 import org.haarbiter.common.model.goal.NeededThreads;
 import org.haarbiter.common.model.goal.Peer;
@@ -21,6 +22,7 @@ import org.haarbiter.common.model.report.DataContents;
 import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.common.model.report.ServerState;
 import org.haarbiter.master.core.observed.CommitBarrier;
+import org.haarbiter.master.core.observed.ErrantGtids;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.MemberClock;
 import org.haarbiter.master.core.observed.Nanos;
@@ -82,6 +84,7 @@ public final class GoalPlanner {
         return group == null
                 ? goal
                 : goal.withOtherMembers(serversToCheck(group, lastReport, reports, settings))
+                        .withErrant(errantGoal(group, lastReport, reports.get(group.primary())))
                         .withStamp(group.stamp());
     }
 
@@ -96,7 +99,8 @@ public final class GoalPlanner {
         if (lastGoal.target() instanceof RoleGoal.Replica replica) {
             return member.needsBarrier() || replica.barrier() != null || !member.isReplicating()
                     ? null
-                    : lastGoal.withPrimaryPosition(knownPosition(group, primary));
+                    : lastGoal.withPrimaryPosition(knownPosition(group, primary))
+                            .withErrant(errantGoal(group, member, primary));
         }
         // Whether the required acks can be raised depends on the replicas' lag.
         boolean settled =
@@ -105,8 +109,29 @@ public final class GoalPlanner {
                         && lastGoal.target() instanceof RoleGoal.Primary last
                         && last.replicated().isEmpty()
                         && primary.report().waitingMillis() <= 0
-                ? lastGoal
+                ? lastGoal.withErrant(errantGoal(group, member, primary))
                 : null;
+    }
+
+    /**
+     * The primary commits an empty transaction for each accepted GTID that it lacks, and replication passes those on.
+     * Another member records only the accepted ones that the primary has purged.
+     */
+    private static ErrantGoal errantGoal(Group group, ReceivedReport member, @Nullable ReceivedReport primary) {
+        if (primary == null
+                || !group.members().containsKey(member.report().member())
+                || !ErrantGtids.areComparable(group, member, primary)) {
+            return ErrantGoal.NONE;
+        }
+        Position accepted = group.protocol().parse(group.history().errant().accepted());
+        Position missing = accepted.isEmpty() ? accepted : accepted.minus(member.received());
+        if (member.report().member().equals(group.primary())) {
+            return new ErrantGoal("", missing.toString());
+        }
+        return new ErrantGoal(
+                ErrantGtids.toInspect(ErrantGtids.ofReplica(group, member, primary), member)
+                        .toString(),
+                missing.isEmpty() ? "" : missing.intersect(primary.purged()).toString());
     }
 
     /**

@@ -285,6 +285,9 @@ public final class RebuildRules {
         if (lastReport.data().isTransferring()) {
             return "its agent is still running an earlier attempt";
         }
+        if (report.checks().errant().isRunning()) {
+            return "its agent is reading its errant transactions, which may be harmless";
+        }
         if (lastReport.data().isValid() && !AdditionRules.isPrepared(member, lastReport)) {
             return "it does not have the group's settings yet";
         }

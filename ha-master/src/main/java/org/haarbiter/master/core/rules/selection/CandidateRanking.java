@@ -11,6 +11,7 @@ import org.haarbiter.common.model.ServerVersion;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.master.core.observed.EligibilityCheck;
+import org.haarbiter.master.core.observed.ErrantGtids;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Group;
@@ -23,7 +24,8 @@ public final class CandidateRanking {
     private CandidateRanking() {}
 
     /**
-     * The best of the given eligible members. Members outside evacuated sites come first, then members that are not
+     * The best of the given eligible members. Those from which the most other members could replicate come first,
+     * because commits may need their acks. Then come members outside evacuated sites, then members that are not
      * marked to be promoted last. Next comes the oldest server version, because an older server cannot replicate from a
      * newer one. Then come members without errant transactions, and then the member that has applied the most, so that
      * it becomes writable soonest. The site policy, the promotion priority, the old primary's virtual IPs, its site and
@@ -98,10 +100,19 @@ public final class CandidateRanking {
 
     /** The members that are best by the criteria that outrank both preference and position. */
     private static List<ReceivedReport> shortlist(GroupSnapshot snapshot, List<ReceivedReport> all) {
-        List<ReceivedReport> notEvacuated = all.stream()
+        int fewestStranded = all.stream()
+                .mapToInt(lastReport ->
+                        ErrantGtids.strandedBy(snapshot, lastReport).size())
+                .min()
+                .orElse(0);
+        List<ReceivedReport> followable = all.stream()
+                .filter(lastReport ->
+                        ErrantGtids.strandedBy(snapshot, lastReport).size() == fewestStranded)
+                .toList();
+        List<ReceivedReport> notEvacuated = followable.stream()
                 .filter(lastReport -> !snapshot.isAvoided(lastReport.report().site()))
                 .toList();
-        List<ReceivedReport> pool = notEvacuated.isEmpty() ? all : notEvacuated;
+        List<ReceivedReport> pool = notEvacuated.isEmpty() ? followable : notEvacuated;
         List<ReceivedReport> preferred = pool.stream()
                 .filter(lastReport -> lastReport.report().priority() < MemberReport.LAST_PRIORITY
                         && hasEnoughMemory(snapshot, lastReport)
@@ -130,7 +141,7 @@ public final class CandidateRanking {
                         Stream.of(lastReport.report().serverId()))
                 .toList();
         Position ofMembers = lastReport.received().guaranteedPart(servers, group.parsedMinPosition());
-        return !ofMembers
+        return !group.withoutAcceptedErrant(ofMembers)
                 .minus(group.committedPart(ofMembers))
                 .minus(primary.received())
                 .isEmpty();

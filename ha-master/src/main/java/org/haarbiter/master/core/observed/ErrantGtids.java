@@ -1,0 +1,148 @@
+package org.haarbiter.master.core.observed;
+
+import java.util.List;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.position.MysqlGtidSet;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.report.ConfigSnapshot;
+import org.haarbiter.common.model.report.ErrantInspection;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MembershipStatus;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.history.ErrantHistory;
+import org.jspecify.annotations.Nullable;
+
+/** Finds the errant transactions that a MySQL group may accept, and the members that purged ones strand. Stateless. */
+public final class ErrantGtids {
+    /** A client that keeps writing to a replica must not keep its agent reading binary logs. */
+    public static final int MAX_INSPECTED = 100;
+
+    /** The most transactions of a replica that may be accepted at once. Each costs the primary a commit. */
+    public static final int MAX_ACCEPTED = 10_000;
+
+    private static final MysqlGtidSet NONE = MysqlGtidSet.parse("");
+
+    private ErrantGtids() {}
+
+    /** True if the group is steady, and its primary's position shows which transactions the group has. */
+    public static boolean areComparable(Group group, ReceivedReport member, ReceivedReport primary) {
+        return group.protocol() == ReplicationProtocol.MYSQL
+                && member.report().protocol() == ReplicationProtocol.MYSQL
+                && primary.report().protocol() == ReplicationProtocol.MYSQL
+                && group.phase() instanceof Phase.Steady
+                && group.history().writerHistory().isKnown()
+                && primary.report().writableEpoch() == group.epoch()
+                && primary.data().isValid()
+                && !primary.data().lostAppliedTransactions()
+                && member.data().isValid();
+    }
+
+    /**
+     * The errant transactions of a member other than the primary that may be accepted; empty if there are none, or if
+     * that is unknown. They include none that the primary may have confirmed to a client, or may yet write.
+     */
+    public static Position ofReplica(Group group, ReceivedReport member, ReceivedReport primary) {
+        Member logged = group.members().get(member.report().member());
+        if (logged == null
+                || logged.addition() != null
+                || logged.donor() != null
+                || !areComparable(group, member, primary)
+                || group.reusedBeyond(logged.name()) != null) {
+            return NONE;
+        }
+        Position extra = member.errantRelativeTo(primary, group);
+        if (extra.isEmpty()) {
+            return NONE;
+        }
+        Position errant = extra.minus(group.committedPart(extra));
+        String channel =
+                primary.report().checks().config().settings().getOrDefault(ConfigSnapshot.EXTERNAL_CHANNEL, "none");
+        // The primary would skip a transaction that its external channel has yet to deliver.
+        return channel.equals("none")
+                ? errant
+                : ErrantHistory.writtenBy(member.report().serverId(), errant);
+    }
+
+    /**
+     * The errant transactions of any member that may be accepted. Those of the primary are from before its promotion,
+     * and count only if it has purged them while another member lacks them.
+     */
+    public static Position of(GroupSnapshot snapshot, ReceivedReport member) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        if (primary == null || !areComparable(group, member, primary)) {
+            return NONE;
+        }
+        if (!member.report().member().equals(group.primary())) {
+            return ofReplica(group, member, primary);
+        }
+        Position purged = group.withoutAcceptedErrant(
+                MysqlGtidSet.parse(group.history().errant().promoted()).intersect(primary.purged()));
+        return snapshot.reports().values().stream()
+                        .allMatch(other -> other.report().protocol() != group.protocol()
+                                || other.received().covers(purged))
+                ? NONE
+                : purged;
+    }
+
+    /** The part of a member's errant transactions that its agent should read. */
+    public static Position toInspect(Position errant, ReceivedReport member) {
+        Position logged = errant.isEmpty() ? errant : errant.minus(member.purged());
+        return logged.transactions() > MAX_INSPECTED ? NONE : logged;
+    }
+
+    /** The member's finished inspection of these errant transactions; null if there is none. */
+    public static @Nullable ErrantInspection inspection(Position errant, ReceivedReport member) {
+        ErrantInspection inspection = member.report().checks().errant();
+        return inspection.finished()
+                        && inspection.gtids().equals(toInspect(errant, member).toString())
+                ? inspection
+                : null;
+    }
+
+    /** Why the members' data may differ once these errant transactions are accepted; empty if it does not. */
+    public static String warning(Position errant, ReceivedReport member) {
+        String name = member.report().member();
+        ErrantInspection inspection = inspection(errant, member);
+        if (inspection != null && inspection.changedData()) {
+            return "They changed rows, tables or accounts on " + name
+                    + ". No other member gets those changes, which can stop replication later.";
+        }
+        String unknown = null;
+        if (!errant.intersect(member.purged()).isEmpty()) {
+            unknown = name + " has purged " + errant.intersect(member.purged()).abbreviated();
+        } else if (errant.transactions() > MAX_INSPECTED) {
+            unknown = "there are more than " + MAX_INSPECTED;
+        } else if (inspection == null) {
+            unknown = "the agent has not read them yet";
+        } else if (!inspection.failure().isEmpty()) {
+            unknown = inspection.failure();
+        }
+        return unknown == null
+                ? ""
+                : Problem.withPeriod("They may have changed rows on " + name
+                        + ", which no other member gets. That is unknown: " + unknown);
+    }
+
+    /** The in-sync members that could not replicate from this candidate, because they lack what it has purged. */
+    public static List<String> strandedBy(GroupSnapshot snapshot, ReceivedReport candidate) {
+        Group group = snapshot.adopted();
+        if (candidate.purged().isEmpty()) {
+            return List.of();
+        }
+        Position needed = group.withoutAcceptedErrant(candidate.purged());
+        return group.members().values().stream()
+                .filter(member -> member.status() == MembershipStatus.IN_SYNC)
+                .map(Member::name)
+                .filter(name -> {
+                    ReceivedReport other = snapshot.reportOf(name);
+                    return other != null
+                            && !name.equals(candidate.report().member())
+                            && other.report().protocol() == candidate.report().protocol()
+                            && !other.received().canResumeFrom(needed);
+                })
+                .toList();
+    }
+}
