@@ -116,7 +116,7 @@ final class AvailabilityReport {
                 event.facts());
     }
 
-    private static boolean isGap(AuditEvent event) {
+    static boolean isGap(AuditEvent event) {
         return event.kind().equals(ReportEntries.OutageRecorded.KIND);
     }
 
@@ -258,7 +258,20 @@ final class AvailabilityReport {
                     if (finished != null) {
                         // If the switch began before the period, the first known primary is the new one.
                         String newPrimary = startEvent == null ? primary : candidate;
-                        addOutage(group, startEvent, event.epoch(), finished, primary, newPrimary, atMillis, true);
+                        Gap blocked = gaps.stream()
+                                .filter(gap -> gap.endMillis() > atMillis
+                                        && SwitchHistory.continuesSwitch(gap.startMillis(), atMillis))
+                                .findFirst()
+                                .orElse(null);
+                        addOutage(
+                                group,
+                                startEvent,
+                                event.epoch(),
+                                finished,
+                                primary,
+                                newPrimary,
+                                blocked == null ? atMillis : blocked.endMillis(),
+                                blocked == null || blocked.ended());
                     }
                     if (!candidate.isEmpty() && !candidate.equals(primary)) {
                         addObserved(group, primary, sinceMillis, atMillis);

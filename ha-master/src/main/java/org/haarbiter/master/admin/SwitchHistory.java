@@ -40,6 +40,12 @@ final class SwitchHistory {
     private static final List<String> PHASES =
             List.of("prepared", "start_committed", "sealed", "drained", "candidate_committed", "promoted", "dns");
 
+    /**
+     * A period without writes that begins this close to the end of a switch continues the switch's outage. Two leaders
+     * may have logged the two times.
+     */
+    private static final long CONTINUATION_MILLIS = 1_000;
+
     private record Key(String group, long epoch) {}
 
     private SwitchHistory() {}
@@ -94,8 +100,10 @@ final class SwitchHistory {
         otherEvents.removeIf(event -> event.timestampMillis() < query.sinceMillis() || !matches(event, query));
         List<SwitchView> switches = new ArrayList<>();
         Map<Key, String> revealedLosses = revealedLosses(history);
+        List<AuditEvent> gaps =
+                history.stream().filter(AvailabilityReport::isGap).toList();
         steps.forEach((key, events) -> {
-            SwitchView view = switchView(state, masterInfo, key, events, revealedLosses.get(key));
+            SwitchView view = switchView(state, masterInfo, key, events, revealedLosses.get(key), gaps);
             if (matches(view, query)) {
                 switches.add(view);
             }
@@ -175,8 +183,10 @@ final class SwitchHistory {
         }
         List<SwitchView> switches = new ArrayList<>();
         Map<Key, String> revealedLosses = revealedLosses(history);
-        steps.forEach(
-                (key, events) -> switches.add(switchView(state, masterInfo, key, events, revealedLosses.get(key))));
+        List<AuditEvent> gaps =
+                history.stream().filter(AvailabilityReport::isGap).toList();
+        steps.forEach((key, events) ->
+                switches.add(switchView(state, masterInfo, key, events, revealedLosses.get(key), gaps)));
         return switches;
     }
 
@@ -242,7 +252,8 @@ final class SwitchHistory {
             MasterInfo masterInfo,
             Key key,
             List<AuditEvent> events,
-            @Nullable String revealedLoss) {
+            @Nullable String revealedLoss,
+            List<AuditEvent> gaps) {
         AuditEvent first = events.get(0);
         AuditEvent started = find(events, SwitchStep.SWITCH_STARTED);
         AuditEvent adopted = find(events, SwitchStep.GROUP_ADOPTED);
@@ -305,7 +316,7 @@ final class SwitchHistory {
                 outage == null
                         ? null
                         : outageView(
-                                outage, completed == null ? null : completed.timestampMillis(), dnsDelayMillis(phases)),
+                                outage, completed == null ? null : outageEnd(completed, gaps), dnsDelayMillis(phases)),
                 first.timestampMillis(),
                 completed == null ? null : Math.max(0, completed.timestampMillis() - first.timestampMillis()),
                 phases,
@@ -319,10 +330,29 @@ final class SwitchHistory {
                         .toList());
     }
 
+    /** When the primary of a completed switch could first acknowledge a commit, by the wall clock. */
+    private static long outageEnd(AuditEvent completed, List<AuditEvent> gaps) {
+        long endMillis = completed.timestampMillis();
+        for (AuditEvent gap : gaps) {
+            WriteOutage blocked = gap.switchFacts().outage();
+            if (blocked != null
+                    && gap.group().equals(completed.group())
+                    && continuesSwitch(blocked.startedAtMillis(), completed.timestampMillis())) {
+                endMillis = Math.max(endMillis, blocked.switchedAtMillis());
+            }
+        }
+        return endMillis;
+    }
+
+    /** True if writes were blocked from this time on because of the switch that was completed at the other. */
+    static boolean continuesSwitch(long blockedMillis, long completedMillis) {
+        return Math.abs(blockedMillis - completedMillis) < CONTINUATION_MILLIS;
+    }
+
     /**
      * An outage for the API.
      *
-     * @param endedAtMillis when a primary was writable again, by the wall clock; null if that is not known
+     * @param endedAtMillis when a primary could acknowledge commits again, by the wall clock; null if that is not known
      */
     static OutageView outageView(WriteOutage outage, @Nullable Long endedAtMillis, @Nullable Long dnsDelayMillis) {
         return new OutageView(

@@ -51,6 +51,9 @@ final class WriteAvailabilityTracker {
     /** True if a replica has reported the primary's host as unreachable since the primary's latest report. */
     private boolean suspected;
 
+    /** True from a switch until its primary is writable, and has the replicas that must acknowledge its commits. */
+    private boolean awaitingAcks;
+
     private long primaryReportNanos = NEVER;
     private long anyReportNanos = NEVER;
     private long leaseGrantedNanos = NEVER;
@@ -123,6 +126,7 @@ final class WriteAvailabilityTracker {
         MemberReport report = primary.report();
         long arrivedNanos = primary.arrivedNanos();
         suspected = false;
+        long waitingNanos = waitingNanos(group, primary);
         // An agent reports an exit or a fence immediately, so writes stopped now, unless they had already stalled.
         boolean servedUntilNow =
                 servesWrites(report) || (!stopped && !stalled && arrivedNanos - primaryReportNanos < timeoutNanos);
@@ -138,15 +142,14 @@ final class WriteAvailabilityTracker {
             lastServedNanos = probeStalled ? primary.probedNanos() : arrivedNanos;
             // Without a stalled probe, as with a hung disk, the start time of the hang is unknown.
             lowerBound = !probeStalled && report.state() == ServerState.HUNG;
-            long blockedNanos = Nanos.ofMillis(report.waitingMillis());
-            stalled = probeStalled || blockedNanos >= timeoutNanos;
-            if (blockedNanos >= timeoutNanos || report.state() == ServerState.HUNG) {
-                lastServedNanos = Math.min(lastServedNanos, arrivedNanos - blockedNanos);
+            stalled = probeStalled || waitingNanos >= timeoutNanos;
+            if (waitingNanos >= timeoutNanos || report.state() == ServerState.HUNG) {
+                lastServedNanos = Math.min(lastServedNanos, arrivedNanos - waitingNanos);
             }
         }
         stopped = unknown ? stopped : !servesWrites(report);
         primaryReportNanos = unknown ? NEVER : arrivedNanos;
-        if (servesWrites(report) && Nanos.ofMillis(report.waitingMillis()) < timeoutNanos) {
+        if (servesWrites(report) && waitingNanos < timeoutNanos) {
             seenServingNanos = arrivedNanos;
             outages.onUp(arrivedNanos);
         } else if (!unknown) {
@@ -154,9 +157,26 @@ final class WriteAvailabilityTracker {
         }
     }
 
+    /**
+     * How long the primary has been unable to acknowledge a commit. After a switch that counts even if no client
+     * writes: the switch has not restored the service until a commit could be acknowledged.
+     */
+    private long waitingNanos(Group group, ReceivedReport primary) {
+        MemberReport report = primary.report();
+        long waitingNanos = Nanos.ofMillis(report.waitingMillis());
+        if (report.writableEpoch() != group.epoch()) {
+            return waitingNanos;
+        }
+        awaitingAcks &= report.requiredAcks() > 0 && report.syncReplicas() < report.requiredAcks();
+        return awaitingAcks && report.syncReplicas() >= 0
+                ? Math.max(waitingNanos, primary.arrivedNanos() - primary.writableSinceNanos(group.epoch()))
+                : waitingNanos;
+    }
+
     /** Records the group's new state, given the primary's latest report, if there is one. */
     void onApplied(Group group, @Nullable ReceivedReport primary, long nowNanos) {
         outages.onApplied(group, nowNanos);
+        awaitingAcks |= group.unfinishedSwitch() != null;
         // A restarted master receives reports before it has applied its log, and its first response may end the outage.
         if (seenServingNanos == NEVER
                 && primary != null

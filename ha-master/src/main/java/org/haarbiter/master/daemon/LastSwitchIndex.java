@@ -11,6 +11,7 @@ import org.haarbiter.master.admin.MasterInfo;
 import org.haarbiter.master.admin.Views;
 import org.haarbiter.master.audit.AuditHistory;
 import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.ReportEntries;
 import org.haarbiter.master.core.state.audit.AuditEvent;
 import org.haarbiter.master.core.state.audit.SwitchStep;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +30,9 @@ final class LastSwitchIndex {
 
     /** The steps so far of each switch in progress. */
     private final Map<String, List<AuditEvent>> inProgress = new HashMap<>();
+
+    /** The steps of each group's completed switch, until it is known whether its first commits were blocked. */
+    private final Map<String, List<AuditEvent>> justCompleted = new HashMap<>();
 
     private volatile long readIndex;
 
@@ -78,8 +82,19 @@ final class LastSwitchIndex {
         if (step == SwitchStep.GROUP_ADOPTED) {
             // Any recorded switch belongs to an earlier group of the same name.
             lastSwitches.remove(group);
+            justCompleted.remove(group);
         } else if (step == SwitchStep.SWITCH_STARTED) {
             inProgress.put(group, new ArrayList<>());
+            justCompleted.remove(group);
+        } else if (event.kind().equals(ReportEntries.OutageRecorded.KIND)) {
+            List<AuditEvent> completed = justCompleted.remove(group);
+            if (completed != null) {
+                completed.add(event);
+                WhyView.CompletedSwitch extended = Views.lastSuccessfulSwitch(completed, state, masterInfo, group);
+                if (extended != null) {
+                    lastSwitches.put(group, extended);
+                }
+            }
         }
         List<AuditEvent> steps = inProgress.get(group);
         if (steps != null && step != null) {
@@ -89,6 +104,7 @@ final class LastSwitchIndex {
                 inProgress.remove(group);
                 if (lastSwitch != null) {
                     lastSwitches.put(group, lastSwitch);
+                    justCompleted.put(group, steps);
                 }
             }
         }

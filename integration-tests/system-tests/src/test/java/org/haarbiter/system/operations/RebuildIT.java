@@ -2,6 +2,8 @@ package org.haarbiter.system.operations;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -293,8 +295,18 @@ class RebuildIT {
         awaitOutput(cluster, "hactl accept-errant members " + primary.name(), "status");
         awaitOutput(cluster, "one write has waited", "status");
         assertThat(write).isNotDone();
+        long blockedMillis = System.currentTimeMillis();
         runCommand(cluster, "accept-errant", primary, "--yes");
         write.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+        Polling.await("the failover's outage includes the wait for acks", TIMEOUT)
+                .untilAsserted(() -> {
+                    String why = HactlRunner.capture(cluster, "why", TestCluster.GROUP, "-o", "json")
+                            .out();
+                    JsonNode outage = new ObjectMapper().readTree(why).findValue("outage");
+                    assertThat(outage.get("startedAtMillis").asLong()
+                                    + outage.get("totalMillis").asLong())
+                            .isGreaterThan(blockedMillis);
+                });
 
         oldPrimary.restart();
         cluster.api()
