@@ -235,7 +235,6 @@ class StateCodecTest {
                 new MemberEntries.LossRevealed("g", 1, "b", "evidence", 6),
                 new MemberEntries.ServerKilled("g", "b", 5, KillReason.DRILL, "a drill", 6),
                 new MemberEntries.MemberUnfenced("g", "b", "me", "a new disk", 6),
-                new MemberEntries.RebuildFailed("g", 1, "b", "mysqlbinlog is missing", 6),
                 new MemberEntries.ErrantAccepted(
                         "g", 1, "b", "3e11fa47-71ca-11e1-9e33-c80aa9429562:7", "me", "harmless", "FLUSH PRIVILEGES", 6),
                 new SwitchEntries.SwitchoverScheduled("g", new OperatorOverrides.Scheduled("b", 9, "me", "tonight"), 6),
@@ -279,6 +278,7 @@ class StateCodecTest {
                         "away before",
                         details,
                         6),
+                new MemberEntries.RebuildFailed("g", 1, "d", "mysqlbinlog is missing", 6),
                 new MemberEntries.MemberAdded(
                         "g", 1, member("new", 9, MembershipStatus.OUT_OF_SYNC), true, "me", "one more", 6),
                 new FleetEntries.Paused("g", "me", "work", 7, 0),

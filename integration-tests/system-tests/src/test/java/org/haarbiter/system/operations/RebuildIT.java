@@ -288,7 +288,10 @@ class RebuildIT {
                         g -> !g.primary().equals(oldPrimary.name()) && g.phase().equals("steady"))
                 .primary());
         FutureTask<Void> write = new FutureTask<>(() -> {
-            primary.executeAsRoot("INSERT INTO app.writes VALUES (1)");
+            try (Connection root = primary.connectAsRoot()) {
+                root.setNetworkTimeout(Runnable::run, (int) TIMEOUT.toMillis());
+                root.createStatement().execute("INSERT INTO app.writes VALUES (1)");
+            }
             return null;
         });
         new Thread(write).start();
