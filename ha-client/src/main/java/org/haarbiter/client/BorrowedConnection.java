@@ -75,6 +75,9 @@ final class BorrowedConnection extends JdbcProxy {
     Object handle(Object self, Method method, Object[] arguments, Call call) throws SQLException {
         String name = method.getName();
         if (tracker != null && tracker.hasResolvedCommit() && !closed.get() && CLEANUP.contains(name)) {
+            if (name.equals("setAutoCommit")) {
+                tracker.onAutoCommitRestored((Boolean) arguments[0]);
+            }
             return null;
         }
         switch (name) {

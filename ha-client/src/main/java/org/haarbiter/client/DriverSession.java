@@ -15,6 +15,8 @@ abstract class DriverSession {
     /** Flags of the server's status in the MySQL protocol. */
     private static final int IN_TRANSACTION = 1;
 
+    private static final int AUTO_COMMIT = 2;
+
     private static final int STATE_CHANGED = 1 << 14;
 
     private static final boolean HAS_MYSQL = isPresent("com.mysql.cj.jdbc.JdbcConnection");
@@ -40,6 +42,11 @@ abstract class DriverSession {
 
     /** The server's status in its last response. After an error, the drivers only guess it. */
     abstract int status();
+
+    /** As of the server's last response. */
+    final boolean isInAutoCommitMode() {
+        return (status() & AUTO_COMMIT) != 0;
+    }
 
     /** True if the server may report changes of the session's state to this driver. */
     abstract boolean supportsStateTracking();

@@ -160,11 +160,16 @@ final class TransactionTracker {
         unread.remove(statement);
     }
 
+    /** Records a call of {@code setAutoCommit} that is ignored after a resolved commit. */
+    void onAutoCommitRestored(boolean enable) throws SQLException {
+        locked(() -> autoCommit = enable);
+    }
+
     @Nullable
     Object rollback(Call call) throws SQLException {
         return locked(() -> {
             // Frameworks roll back after a failed commit, and an error would replace the commit's.
-            if (answer != Outcome.NOT_COMMITTED) {
+            if (answer != Outcome.NOT_COMMITTED || autoCommit) {
                 connection.send(call);
                 reset();
             }
@@ -176,8 +181,10 @@ final class TransactionTracker {
     Object setAutoCommit(boolean enable, Call call) throws SQLException {
         return locked(() -> {
             boolean changes = enable != autoCommit;
+            // Connector/J misses a change by SQL. If the server is in auto-commit mode already, it commits nothing.
+            boolean commits = enable && changes && !session.isInAutoCommitMode();
             // After a commit and further reads it is only a cleanup, whose 40001 would repeat the committed work.
-            if (enable && changes && (written || (!hasCommitted && (begun || unwrapped)))) {
+            if (commits && (written || (!hasCommitted && (begun || unwrapped)))) {
                 // JDBC defines this as a commit.
                 commit(call);
             } else {
