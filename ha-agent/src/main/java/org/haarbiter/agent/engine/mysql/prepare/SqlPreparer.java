@@ -280,8 +280,7 @@ public final class SqlPreparer implements ServerPreparer {
 
     private static List<SqlStep> disableEvents(SqlServerState server, MysqlConnection session, Deadline deadline)
             throws MysqlException {
-        List<String> alterSql = EventScheduler.disableOnReplicaSql(session, deadline);
-        return alterSql.isEmpty() ? List.of() : List.of(SqlStep.disableEvents(server, alterSql));
+        return SqlStep.disableEvents(server.variables(), EventScheduler.disableOnReplicaSql(session, deadline));
     }
 
     /** Disables the events that a rebuild has copied from a donor on which they are enabled. Any thread. */
@@ -306,7 +305,9 @@ public final class SqlPreparer implements ServerPreparer {
         }
         withServer("changing the server's settings", timeout, (initial, session, deadline) -> {
             OnlineChanges online = new OnlineChanges(local, originals, session, deadline);
-            online.cleanUp();
+            if (originals.read().has(SqlOriginals.CLEANUP)) {
+                withoutPromotion(session, deadline, (server, locked, end) -> online.cleanUp());
+            }
             if (purpose == Purpose.ADOPTION) {
                 adoptionPlan(initial);
                 originals.recordAll(initial, session, deadline);
@@ -324,15 +325,33 @@ public final class SqlPreparer implements ServerPreparer {
                         purpose == Purpose.ADOPTION
                                 ? new SqlAdoptionPlan(server).steps()
                                 : new SqlReleasePlan(server, originals.read()).steps());
-                steps.addAll(eventSteps(purpose, server, session, deadline));
                 for (SqlStep step : steps) {
                     if (step.stage() == current) {
                         online.apply(server, step);
                     }
                 }
+                if (current == 1
+                        && !eventSteps(purpose, server, session, deadline).isEmpty()) {
+                    withoutPromotion(session, deadline, (latest, locked, end) -> {
+                        for (SqlStep step : eventSteps(purpose, latest, locked, end)) {
+                            online.apply(latest, step);
+                        }
+                    });
+                }
             }
         });
         onChange.run();
+    }
+
+    /** Runs the task with the server's current state, and keeps the server from being promoted meanwhile. */
+    private void withoutPromotion(MysqlConnection session, Deadline deadline, Task task)
+            throws EngineException, MysqlException {
+        local.shutdownLock().lock();
+        try {
+            task.run(SqlServerState.read(session, deadline), session, deadline);
+        } finally {
+            local.shutdownLock().unlock();
+        }
     }
 
     @Override

@@ -3,6 +3,7 @@ package org.haarbiter.agent.engine.mysql.prepare;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
@@ -65,14 +66,20 @@ record SqlStep(ServerChange change, Precondition precondition, List<String> stat
      * Disables the enabled events of a replica, which a copy or its time as the primary has left there. read_only does
      * not stop an event whose definer may bypass it, so the scheduler is off while super_read_only is.
      *
+     * @param variables the server's global variables
      * @param alterSql a statement for each event
+     * @return no step for a writable server. One that has just been promoted still has its replication channel
      */
-    static SqlStep disableEvents(SqlServerState server, List<String> alterSql) {
+    static List<SqlStep> disableEvents(Map<String, String> variables, List<String> alterSql) {
+        if (alterSql.isEmpty() || "OFF".equals(variables.get("read_only"))) {
+            return List.of();
+        }
         List<String> statements = new ArrayList<>(List.of("SET SESSION sql_log_bin=0"));
         List<String> cleanup = new ArrayList<>();
-        if (server.isOn("super_read_only")) {
-            cleanup.add("SET GLOBAL super_read_only=ON");
-            if (server.isOn("event_scheduler")) {
+        if ("ON".equals(variables.get("super_read_only"))) {
+            // If the agent dies, this runs at the next adoption or release, when the server may be the primary.
+            cleanup.add("SET GLOBAL super_read_only=@@global.read_only");
+            if ("ON".equals(variables.get("event_scheduler"))) {
                 statements.add("SET GLOBAL event_scheduler=OFF");
                 cleanup.add("SET GLOBAL event_scheduler=ON");
             }
@@ -86,7 +93,7 @@ record SqlStep(ServerChange change, Precondition precondition, List<String> stat
                 Method.ONLINE,
                 1,
                 "They would run on this replica too, and break its replication.");
-        return new SqlStep(change, Precondition.NONE, statements, cleanup);
+        return List.of(new SqlStep(change, Precondition.NONE, statements, cleanup));
     }
 
     /**
