@@ -88,6 +88,7 @@ class RebuildQueueTest extends TenGroupFixture {
                     "c",
                     null,
                     "b",
+                    null,
                     new MemberEntries.RebuildStarted.Limits(4, 50),
                     "test",
                     "test",

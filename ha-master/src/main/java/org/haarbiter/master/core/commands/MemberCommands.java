@@ -447,6 +447,8 @@ final class MemberCommands {
         }
         SortedMap<String, String> evidence = errantTransactions(snapshot, group, lastReport);
         String unsaved = evidence.get(NOT_SAVED);
+        ReceivedReport primaryReport = snapshot.reportOf(group.primary());
+        Position givenUp = primaryReport == null ? null : lastReport.purgedErrant(primaryReport, group);
         return CommandOutcome.accepted(
                 new MemberEntries.RebuildStarted(
                         group.name(),
@@ -454,6 +456,7 @@ final class MemberCommands {
                         command.member(),
                         newMember,
                         donor,
+                        givenUp == null || givenUp.isEmpty() ? null : givenUp.toString(),
                         null,
                         command.actor(),
                         command.reason(),

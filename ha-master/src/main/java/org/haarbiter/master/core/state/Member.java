@@ -14,6 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param electable whether the settings allow an automatic promotion
  * @param status the member's relation to the current primary
  * @param donor the member from which this one is rebuilt, until it replicates again; null if no rebuild is pending
+ * @param givenUp the errant transactions that were purged when an operator confirmed the pending rebuild, which may
+ *     erase them unsaved; null if there are none
  * @param autoRebuild null unless the leader has started a rebuild since the member was last in sync
  * @param rebuildFailure why an operator's rebuild could not start; null if none has failed. The member keeps the data
  *     that the operator wanted replaced, so it does not join until it is rebuilt or unfenced
@@ -28,6 +30,7 @@ public record Member(
         boolean electable,
         MembershipStatus status,
         @Nullable String donor,
+        @Nullable String givenUp,
         @Nullable AutoRebuild autoRebuild,
         @Nullable String rebuildFailure,
         AckRole ackRole,
@@ -42,7 +45,7 @@ public record Member(
             boolean electable,
             MembershipStatus status,
             @Nullable String donor) {
-        this(name, site, address, serverId, electable, status, donor, null, null, AckRole.SYNC, null);
+        this(name, site, address, serverId, electable, status, donor, null, null, null, AckRole.SYNC, null);
     }
 
     /** The member as its agent reports it. */
@@ -60,6 +63,7 @@ public record Member(
                 electable,
                 newStatus,
                 newStatus == MembershipStatus.OUT_OF_SYNC ? donor : null,
+                newStatus == MembershipStatus.OUT_OF_SYNC ? givenUp : null,
                 newStatus == MembershipStatus.OUT_OF_SYNC ? autoRebuild : null,
                 newStatus == MembershipStatus.OUT_OF_SYNC ? rebuildFailure : null,
                 ackRole,
@@ -69,7 +73,18 @@ public record Member(
     /** This member with another role. */
     public Member withAckRole(AckRole role) {
         return new Member(
-                name, site, address, serverId, electable, status, donor, autoRebuild, rebuildFailure, role, addition);
+                name,
+                site,
+                address,
+                serverId,
+                electable,
+                status,
+                donor,
+                givenUp,
+                autoRebuild,
+                rebuildFailure,
+                role,
+                addition);
     }
 
     /** This member at the site and address of its earlier record. */
@@ -82,6 +97,7 @@ public record Member(
                 electable,
                 status,
                 donor,
+                givenUp,
                 autoRebuild,
                 rebuildFailure,
                 ackRole,
@@ -98,6 +114,7 @@ public record Member(
                 electable,
                 status,
                 donor,
+                givenUp,
                 autoRebuild,
                 rebuildFailure,
                 ackRole,
@@ -113,6 +130,7 @@ public record Member(
                 serverId,
                 electable,
                 MembershipStatus.OUT_OF_SYNC,
+                null,
                 null,
                 null,
                 null,
@@ -134,6 +152,7 @@ public record Member(
                 electable,
                 status,
                 rebuild.stage() == AutoRebuild.Stage.ENDED ? null : rebuild.donor(),
+                null,
                 rebuild,
                 null,
                 ackRole,
@@ -141,13 +160,15 @@ public record Member(
     }
 
     /** This member with a rebuild that has no limits. It replaces an automatic one. */
-    Member withDonor(String newDonor) {
-        return new Member(name, site, address, serverId, electable, status, newDonor, null, null, ackRole, addition);
+    Member withDonor(String newDonor, @Nullable String newGivenUp) {
+        return new Member(
+                name, site, address, serverId, electable, status, newDonor, newGivenUp, null, null, ackRole, addition);
     }
 
     /** This member without an operator's rebuild, and with this {@link #rebuildFailure}. */
     Member withRebuildFailure(@Nullable String failure) {
-        return new Member(name, site, address, serverId, electable, status, null, null, failure, ackRole, addition);
+        return new Member(
+                name, site, address, serverId, electable, status, null, null, null, failure, ackRole, addition);
     }
 
     /** True if its agent may be copying a donor's data. It may have begun again just before its rebuild was failed. */

@@ -478,6 +478,7 @@ public final class MemberEntries {
      *
      * @param newMember the reported details of a server that becomes a member with this entry; null for existing
      *     members
+     * @param givenUp see {@link Member#givenUp}
      * @param limits the limits of an automatic rebuild of a MySQL or MariaDB member; null for any other
      */
     @LogEntry.Kind("rebuild-started")
@@ -487,6 +488,7 @@ public final class MemberEntries {
             String member,
             @Nullable Member newMember,
             String donor,
+            @Nullable String givenUp,
             @Nullable Limits limits,
             String actor,
             String reason,
@@ -522,7 +524,7 @@ public final class MemberEntries {
                 return null;
             }
             Member rebuilt = limits == null
-                    ? known.withDonor(donor)
+                    ? known.withDonor(donor, givenUp)
                     : known.withAutoRebuild(nextAttempt(known.autoRebuild(), limits.maxMibPerSecond()));
             String message = member + " is being rebuilt from " + donor + ": " + reason;
             return GroupChange.of(current.withMember(rebuilt), message, "member", member, "donor", donor)

@@ -414,10 +414,11 @@ public final class GoalPlanner {
                 fork != null && lastReport.report().protocol() == group.protocol() && fork.covers(lastReport.purged())
                         ? fork.intersect(primary.received())
                         : primary.logged();
-        // Only an operator may give up what cannot be saved. The export of an automatic attempt fails instead.
-        boolean confirmed = group.member(lastReport.report().member()).autoRebuild() == null;
-        return (confirmed && !lastReport.purgedErrant(primary, group).isEmpty()
-                        ? shared.union(lastReport.purged())
+        // Only what an operator has given up may be erased unsaved. If more has been purged, the export fails.
+        String givenUp = group.member(lastReport.report().member()).givenUp();
+        return (givenUp != null && !lastReport.purgedErrant(primary, group).isEmpty()
+                        ? shared.union(
+                                lastReport.purged().intersect(group.protocol().parse(givenUp)))
                         : shared)
                 .toString();
     }

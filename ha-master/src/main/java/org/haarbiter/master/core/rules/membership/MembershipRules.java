@@ -360,6 +360,7 @@ public final class MembershipRules {
                                 null,
                                 donors.get(0).name(),
                                 null,
+                                null,
                                 "rule MEMBER_RESYNC",
                                 reason,
                                 snapshot.evidence(),

@@ -106,6 +106,7 @@ public final class RebuildRules {
                                 member.name(),
                                 null,
                                 donor,
+                                null,
                                 new RebuildStarted.Limits(
                                         limits.maxConcurrent() + abandonedSlots(snapshot), limits.slotMibPerSecond()),
                                 "rule MEMBER_REBUILD",
