@@ -16,6 +16,7 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.policy.SitePolicy;
 import org.jspecify.annotations.Nullable;
 
@@ -100,15 +101,7 @@ public final class CandidateRanking {
 
     /** The members that are best by the criteria that outrank both preference and position. */
     private static List<ReceivedReport> shortlist(GroupSnapshot snapshot, List<ReceivedReport> all) {
-        int fewestStranded = all.stream()
-                .mapToInt(lastReport ->
-                        ErrantGtids.strandedBy(snapshot, lastReport).size())
-                .min()
-                .orElse(0);
-        List<ReceivedReport> followable = all.stream()
-                .filter(lastReport ->
-                        ErrantGtids.strandedBy(snapshot, lastReport).size() == fewestStranded)
-                .toList();
+        List<ReceivedReport> followable = withFewestStranded(snapshot, all);
         List<ReceivedReport> notEvacuated = followable.stream()
                 .filter(lastReport -> !snapshot.isAvoided(lastReport.report().site()))
                 .toList();
@@ -123,6 +116,35 @@ public final class CandidateRanking {
                 .filter(lastReport -> !hasLocalWrites(snapshot, lastReport))
                 .toList();
         return clean.isEmpty() ? oldest : clean;
+    }
+
+    /** All candidates, unless one has purged what another member lacks. Versions alone rank lower. */
+    private static List<ReceivedReport> withFewestStranded(GroupSnapshot snapshot, List<ReceivedReport> all) {
+        if (all.stream()
+                .allMatch(
+                        candidate -> ErrantGtids.strandedBy(snapshot, candidate).isEmpty())) {
+            return all;
+        }
+        long fewest = all.stream()
+                .mapToLong(candidate -> countStranded(snapshot, candidate))
+                .min()
+                .orElseThrow();
+        return all.stream()
+                .filter(candidate -> countStranded(snapshot, candidate) == fewest)
+                .toList();
+    }
+
+    /** The number of in-sync members that lack what the candidate has purged, or run an older version. */
+    private static long countStranded(GroupSnapshot snapshot, ReceivedReport candidate) {
+        List<String> lacking = ErrantGtids.strandedBy(snapshot, candidate);
+        return snapshot.adopted().members().values().stream()
+                .filter(member -> member.status() == MembershipStatus.IN_SYNC)
+                .filter(member -> {
+                    ReceivedReport other = snapshot.reportOf(member.name());
+                    boolean older = other != null && version(other).compareTo(version(candidate)) < 0;
+                    return older || lacking.contains(member.name());
+                })
+                .count();
     }
 
     /**
