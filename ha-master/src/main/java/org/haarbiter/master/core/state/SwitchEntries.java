@@ -448,7 +448,9 @@ public final class SwitchEntries {
                         .filter(Member::mayBeCopying)
                         .map(Member::name)
                         .toList();
-                history = history.withForks(leftBehind, rebuilding, candidate, writerId, target, current.protocol());
+                // Any member may have the candidate's accepted GTIDs, so it counts as an unknown earlier writer.
+                String forkWriter = current.history().errant().isReusedBy(writerId, target) ? "" : writerId;
+                history = history.withForks(leftBehind, rebuilding, candidate, forkWriter, target, current.protocol());
             }
             return history.withCandidate(
                     writerId, leftBehind, member -> leavesNoOnlyCopy(current) || keepsEarlierProof(current, member));
