@@ -772,7 +772,9 @@ final class MemberProblemFinder {
     /** The remedy for errant transactions, preceded by the command that accepts them, if it would. */
     private Remedy withAcceptance(Remedy rebuild, ReceivedReport lastReport) {
         Position errant = ErrantGtids.of(snapshot, lastReport);
-        return errant.isEmpty() || errant.transactions() > ErrantGtids.MAX_ACCEPTED
+        return errant.isEmpty()
+                        || errant.transactions() > ErrantGtids.MAX_ACCEPTED
+                        || ErrantGtids.unprovedHolder(snapshot, errant) != null
                 ? rebuild
                 : rebuild.precededBy("To see them, and keep them if they are harmless, run 'hactl accept-errant " + name
                         + " " + lastReport.report().member() + " --reason ...'.");

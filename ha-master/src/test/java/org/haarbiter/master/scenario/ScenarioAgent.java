@@ -55,6 +55,7 @@ final class ScenarioAgent {
                     + " accepted-epoch, writable-epoch, sync-replicas, connections, required-acks, commit-wait, waiting, cancelled, problem-code,"
                     + " history-complete, watchdog, peer-listener, persisted-epoch, has-stamp, foreign-epoch, peer-lease-granted,"
                     + " killed, paused, cause, data, errant, blocker, blocker-code, virtual-ip, requests, unsupported, disk-full, warning, info, unreachable, denied, purged,"
+                    + " external-channel,"
                     + " elected-term, nodes, config-epoch, migrating, primary-failed, primaries, peer-lease-requested, electable, changes, task-error, source-resolves-to, round-trip, priority";
 
     static final int NODE_TIMEOUT_MILLIS = 4_000;
@@ -288,6 +289,7 @@ final class ScenarioAgent {
                 config = value.equals("none")
                         ? ConfigSnapshot.UNKNOWN
                         : ConfigSnapshot.UNKNOWN.with(ConfigSnapshot.UNCLONED_TABLES, value);
+            case "external-channel" -> config = config.with(ConfigSnapshot.EXTERNAL_CHANNEL, value);
             case "maxmemory" -> config = config.with(setting, value);
             case "over-maxmemory" -> config = config.with(ConfigSnapshot.OVER_MAX_MEMORY, value);
             case "engine" ->

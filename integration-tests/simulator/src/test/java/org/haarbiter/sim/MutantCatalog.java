@@ -230,8 +230,8 @@ final class MutantCatalog {
             scenarioMutant(
                     "an automatic rebuild erases errant transactions that it cannot save",
                     master("rules/goals/GoalPlanner"),
-                    "confirmed && !lastReport.purgedErrant(primary, group).isEmpty()",
-                    "!lastReport.purgedErrant(primary, group).isEmpty()"),
+                    "group.member(lastReport.report().member()).givenUp()",
+                    "lastReport.purged().toString()"),
             scenarioMutant(
                     "a member joins with its old data after its rebuild has failed",
                     master("rules/membership/MemberJoinRule"),
@@ -257,6 +257,61 @@ final class MutantCatalog {
                     master("state/history/ErrantHistory"),
                     "return position.guaranteedPart(List.of(server), MysqlGtidSet.parse(\"\"));",
                     "return position;"),
+            scenarioMutant(
+                    "a rebuild erases what was purged after its confirmation",
+                    master("rules/goals/GoalPlanner"),
+                    "group.protocol().parse(givenUp)",
+                    "lastReport.purged()"),
+            scenarioMutant(
+                    "an agent vouches for a GTID that an external channel may deliver",
+                    master("rules/membership/HarmlessErrantRule"),
+                    "anyMatch(ErrantGtids::hasExternalChannel)",
+                    "anyMatch(other -> false)"),
+            scenarioMutant(
+                    "an agent vouches for a UUID that the log does not have",
+                    master("rules/membership/HarmlessErrantRule"),
+                    "&& id.equalsIgnoreCase(loggedId)",
+                    ""),
+            scenarioMutant(
+                    "an agent vouches for a GTID after a gap",
+                    master("rules/membership/HarmlessErrantRule"),
+                    "&& leavesNoGap(snapshot, member.report().serverId(), harmless)",
+                    ""),
+            scenarioMutant(
+                    "an agent vouches for many GTIDs at once",
+                    master("rules/membership/HarmlessErrantRule"),
+                    "harmless.transactions() <= MAX_AT_ONCE",
+                    "true"),
+            scenarioMutant(
+                    "an agent vouches for GTIDs without end",
+                    master("rules/membership/HarmlessErrantRule"),
+                    "<= MAX_PER_SERVER",
+                    "> 0"),
+            scenarioMutant(
+                    "an agent vouches for a GTID that another member has",
+                    master("rules/membership/HarmlessErrantRule"),
+                    ".equals(List.of(name))",
+                    ".contains(name)"),
+            scenarioMutant(
+                    "writes that a failover has lost are accepted as errant",
+                    master("observed/ErrantGtids"),
+                    "divergence.mayHaveErrant() && !divergence.proved()",
+                    "false"),
+            scenarioMutant(
+                    "a replica stays in sync with a GTID that the new primary will reuse",
+                    master("rules/selection/SelectionEntry"),
+                    "hasGtidsToBeReused(group, candidate, targetPosition, r)",
+                    "false"),
+            scenarioMutant(
+                    "members with an older version do not count as stranded",
+                    master("rules/selection/CandidateRanking"),
+                    "older || lacking",
+                    "lacking"),
+            scenarioMutant(
+                    "a member rejoins with an accepted GTID that the primary has reused",
+                    master("state/history/ErrantHistory"),
+                    "return !accepted.isEmpty()",
+                    "return false"),
             scenarioMutant(
                     "the leader grants a longer lease than it waits for",
                     master("observed/LeaseLedger"),

@@ -321,6 +321,11 @@ final class MemberCommands {
         if (errant.isEmpty()) {
             return CommandOutcome.rejected(name + " has no errant transactions that can be accepted");
         }
+        String unproved = ErrantGtids.unprovedHolder(snapshot, errant);
+        if (unproved != null) {
+            return CommandOutcome.rejected(errant.abbreviated() + " may include acknowledged writes, because the group"
+                    + " left " + unproved + " behind without a lossless proof (a rebuild saves them to a file)");
+        }
         if (errant.transactions() > ErrantGtids.MAX_ACCEPTED && !name.equals(group.primary())) {
             return CommandOutcome.rejected(name + " has " + errant.transactions() + " errant transactions (at most "
                     + ErrantGtids.MAX_ACCEPTED + " can be accepted; rebuild the member)");
@@ -331,6 +336,9 @@ final class MemberCommands {
         }
         ErrantInspection inspection = ErrantGtids.inspection(errant, member);
         String warning = ErrantGtids.warning(errant, member);
+        List<String> alsoHeldBy = ErrantGtids.holders(snapshot, errant).stream()
+                .filter(holder -> !holder.equals(name))
+                .toList();
         String statements = inspection == null ? "" : String.join("; ", inspection.statements());
         return CommandOutcome.accepted(
                 new MemberEntries.ErrantAccepted(
@@ -343,6 +351,9 @@ final class MemberCommands {
                         (warning + " " + statements).strip(),
                         snapshot.timestampMillis()),
                 "the other members record " + errant.abbreviated() + " without executing anything"
+                        + (alsoHeldBy.isEmpty()
+                                ? ""
+                                : "; this also accepts those of them on " + String.join(", ", alsoHeldBy))
                         + (warning.isEmpty() ? "" : ". " + warning));
     }
 

@@ -11,6 +11,7 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.history.Divergence;
 import org.haarbiter.master.core.state.history.ErrantHistory;
 import org.jspecify.annotations.Nullable;
 
@@ -57,12 +58,52 @@ public final class ErrantGtids {
             return NONE;
         }
         Position errant = extra.minus(group.committedPart(extra));
-        String channel =
-                primary.report().checks().config().settings().getOrDefault(ConfigSnapshot.EXTERNAL_CHANNEL, "none");
         // The primary would skip a transaction that its external channel has yet to deliver.
-        return channel.equals("none")
-                ? errant
-                : ErrantHistory.writtenBy(member.report().serverId(), errant);
+        if (!hasExternalChannel(primary)) {
+            return errant;
+        }
+        return MysqlGtidSet.isUuid(logged.serverId()) ? ErrantHistory.writtenBy(logged.serverId(), errant) : NONE;
+    }
+
+    /** True if the member replicates from a server outside the group while it is the primary. */
+    public static boolean hasExternalChannel(ReceivedReport member) {
+        return !member.report()
+                .checks()
+                .config()
+                .settings()
+                .getOrDefault(ConfigSnapshot.EXTERNAL_CHANNEL, "none")
+                .equals("none");
+    }
+
+    /** The members that are known to have some of these transactions. An acceptance applies to all of them. */
+    public static List<String> holders(GroupSnapshot snapshot, Position errant) {
+        return snapshot.adopted().members().keySet().stream()
+                .filter(name -> {
+                    ReceivedReport member = snapshot.reportOf(name);
+                    return member != null
+                            && member.report().protocol() == ReplicationProtocol.MYSQL
+                            && !member.received().intersect(errant).isEmpty();
+                })
+                .toList();
+    }
+
+    /**
+     * A holder of these errant transactions that the group left behind without a lossless proof, so that they may be
+     * acknowledged writes; null if there is none, or if the primary has them.
+     */
+    public static @Nullable String unprovedHolder(GroupSnapshot snapshot, Position errant) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        if (primary != null && primary.received().covers(errant)) {
+            return null;
+        }
+        for (String name : holders(snapshot, errant)) {
+            Divergence divergence = group.history().writerHistory().divergenceOf(name);
+            if (divergence.mayHaveErrant() && !divergence.proved()) {
+                return name;
+            }
+        }
+        return null;
     }
 
     /**
