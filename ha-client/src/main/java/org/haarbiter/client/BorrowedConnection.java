@@ -209,6 +209,12 @@ final class BorrowedConnection extends JdbcProxy {
             } else {
                 pooled.close();
             }
+        } catch (SQLException e) {
+            if (!socket.isClosed() && !isConnectionError(e)) {
+                throw e;
+            }
+            // The pool could not restore the settings. After a commit, an error would make the application repeat it.
+            LOG.log(Level.DEBUG, "The connection was lost while it was returned", e);
         } finally {
             // Only now, because the pool may commit or roll back.
             socket.router.endBorrow(this);

@@ -1,6 +1,7 @@
 package org.haarbiter.system.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
@@ -666,6 +667,20 @@ abstract class ClientContract {
             assertFails("42S02", () -> execute(connection, "DELETE FROM no_such_table"));
             primary.executeAsRoot("KILL " + session);
             assertFails("08", () -> query(connection, "SELECT LAST_INSERT_ID()"));
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"mysql", "mariadb"})
+    void returningALostConnectionAfterItsCommitDoesNotFail(String driver) throws Exception {
+        try (HaDataSource source = wrap(TestPool.HIKARI, url(driver))) {
+            Connection connection = source.getConnection();
+            connection.setAutoCommit(false);
+            String session = query(connection, "SELECT CONNECTION_ID()");
+            insert(connection);
+            connection.commit();
+            primary.executeAsRoot("KILL " + session);
+            assertThatCode(connection::close).doesNotThrowAnyException();
         }
     }
 
