@@ -1,6 +1,7 @@
 package org.haarbiter.system.client;
 
 import java.io.IOException;
+import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -168,6 +169,14 @@ final class SequenceChecker implements AutoCloseable {
             if (connected && replaced) {
                 awaitNoSessions(server, "the replaced server");
             }
+            // If a batch is the first to notice a lost connection, Connector/J itself can report a closed statement.
+            // Only the wrapper can translate that.
+            boolean wrapped =
+                    Proxy.isProxyClass(connection.getClass()) && !step.name().endsWith("unwrap(driver)");
+            lossReported |= replaced
+                    && !wrapped
+                    && result.hasState("S1009")
+                    && step.name().contains("batch");
             Outcome outcome = replaced ? classify(step, result, connected, lossReported) : Outcome.ANSWERED;
             lossReported |= outcome != Outcome.ANSWERED;
             observations.add(new Observation(step, result, outcome));
