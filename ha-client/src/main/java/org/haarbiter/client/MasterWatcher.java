@@ -79,7 +79,7 @@ final class MasterWatcher {
                             Level.WARNING,
                             "The masters " + settings.masters + " are not authenticated, so whatever responds at their"
                                     + " addresses can redirect this application. Add haCluster to the URL, as"
-                                    + " 'hactl group show' prints it.");
+                                    + " 'hactl group show' prints it if the masters have TLS.");
                 }
                 watcher = new MasterWatcher(key, settings);
                 RUNNING.put(key, watcher);
