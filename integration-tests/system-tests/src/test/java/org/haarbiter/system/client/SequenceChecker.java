@@ -178,6 +178,10 @@ final class SequenceChecker implements AutoCloseable {
                     && result.hasState("S1009")
                     && step.name().contains("batch");
             Outcome outcome = replaced ? classify(step, result, connected, lossReported) : Outcome.ANSWERED;
+            if (lossReported && !wrapped && step.name().startsWith("getAutoCommit()")) {
+                // On its closed connection, Connector/J itself answers with the argument of a setter that has failed.
+                outcome = Outcome.NOT_APPLIED;
+            }
             lossReported |= outcome != Outcome.ANSWERED;
             observations.add(new Observation(step, result, outcome));
             trace.add("  %s%s -> %s (%s)%s"
