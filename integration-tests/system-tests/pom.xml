@@ -43,6 +43,8 @@
     <dependency><groupId>org.jooq</groupId><artifactId>jooq</artifactId><version>3.19.35</version><scope>test</scope></dependency>
     <dependency><groupId>org.mybatis</groupId><artifactId>mybatis</artifactId><version>3.5.19</version><scope>test</scope></dependency>
     <dependency><groupId>org.hibernate.orm</groupId><artifactId>hibernate-core</artifactId><version>6.6.53.Final</version><scope>test</scope></dependency>
+    <!-- Hibernate's version. Another library would select 1.3, whose classes are in javax. -->
+    <dependency><groupId>jakarta.transaction</groupId><artifactId>jakarta.transaction-api</artifactId><version>2.0.1</version><scope>test</scope></dependency>
     <dependency><groupId>org.redisson</groupId><artifactId>redisson</artifactId><scope>test</scope></dependency>
     <!-- A browser for the console. -->
     <dependency><groupId>org.seleniumhq.selenium</groupId><artifactId>selenium-chrome-driver</artifactId><version>4.53.0</version><scope>test</scope></dependency>
