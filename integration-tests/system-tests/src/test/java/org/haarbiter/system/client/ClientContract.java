@@ -207,7 +207,7 @@ abstract class ClientContract {
                         while (running.get()) {
                             try (Connection connection = source.getConnection()) {
                                 execute(connection, "CALL nothing()");
-                                execute(connection, "SET @lock = GET_LOCK(MD5(RAND()), 0)");
+                                execute(connection, "SET @lock = GET_LOCK(SHA2(RAND(), 224), 0)");
                                 connection.setAutoCommit(false);
                                 insert(connection);
                                 connection.commit();
