@@ -44,7 +44,9 @@ class AdminCommandBinderTest {
 
     @Test
     void rejectionNamesFieldAndExpectedValue() throws JsonProcessingException {
-        assertRejected("{'command':'fences'}", "command: 'fences' (must be one of accept-member, ack-warning, ");
+        assertRejected(
+                "{'command':'fences'}",
+                "command: 'fences' (must be one of accept-errant, accept-member, ack-warning, ");
         assertRejected(
                 "{'command':'fence','group':'shop','actor':'me','reason':'x'}", "member: missing (required by fence)");
         assertRejected(
