@@ -284,7 +284,7 @@ final class GroupProblemFinder {
     private void findFailedHook(Group adoptedGroup) {
         PendingHooks.Switch failed = adoptedGroup.pendingHooks().lastFailed();
         if (failed != null) {
-            problems.add(Remedy.run("Once you have done its work by hand", "ack-warning HOOK_FAILED " + name)
+            problems.add(Remedy.run("Once you have done its work manually", "ack-warning HOOK_FAILED " + name)
                     .precededBy(
                             failed.isCurrent(adoptedGroup.epoch())
                                     ? "Fix the cause: the leader retries the hook until it succeeds."

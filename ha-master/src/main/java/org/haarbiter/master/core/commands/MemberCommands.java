@@ -300,7 +300,7 @@ final class MemberCommands {
         if (group.protocol() != ReplicationProtocol.MYSQL) {
             return CommandOutcome.rejected("only MySQL can record a transaction without executing it ("
                     + (group.protocol() == ReplicationProtocol.MARIADB
-                            ? "the agent of a MariaDB replica passes over its FLUSH, ANALYZE and OPTIMIZE statements by itself; after any other, "
+                            ? "the agent of a MariaDB replica passes over its FLUSH, ANALYZE and OPTIMIZE statements automatically; after any other, "
                             : "")
                     + "rebuild the member)");
         }
