@@ -16,7 +16,7 @@ x-after-credentials: &after-credentials {credentials: {condition: service_comple
 
 x-master: &master
   <<: *container
-  image: ${HA_IMAGE_PREFIX:-ha-arbiter/}master:1.0.0-rc.1
+  image: ${HA_IMAGE_PREFIX:-ha-arbiter/}master:1.0.0-rc.2
   pull_policy: never
   command: [--config, /etc/ha-arbiter/containers/ha-master.yaml]
   depends_on: *after-credentials
@@ -30,7 +30,7 @@ x-master: &master
 
 x-agent: &agent
   <<: *container
-  image: ${HA_IMAGE_PREFIX:-ha-arbiter/}agent:1.0.0-rc.1
+  image: ${HA_IMAGE_PREFIX:-ha-arbiter/}agent:1.0.0-rc.2
   pull_policy: never
   stop_grace_period: 25s
   cpu_shares: 8192
@@ -85,7 +85,7 @@ x-redis-agent: &redis-agent
 
 x-hactl: &hactl
   <<: *container
-  image: ${HA_IMAGE_PREFIX:-ha-arbiter/}cli:1.0.0-rc.1
+  image: ${HA_IMAGE_PREFIX:-ha-arbiter/}cli:1.0.0-rc.2
   pull_policy: never
   restart: "no"
   healthcheck: {disable: true}

@@ -6,7 +6,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>org.haarbiter</groupId>
   <artifactId>ha-arbiter</artifactId>
-  <version>1.0.0-rc.1</version>
+  <version>1.0.0-rc.2</version>
   <packaging>pom</packaging>
   <name>HA Arbiter</name>
   <description>Automatic failover for MySQL, MariaDB, Redis and Elasticsearch.</description>

@@ -4,7 +4,7 @@
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
   <parent>
-    <groupId>org.haarbiter</groupId><artifactId>packaging-parent</artifactId><version>1.0.0-rc.1</version>
+    <groupId>org.haarbiter</groupId><artifactId>packaging-parent</artifactId><version>1.0.0-rc.2</version>
     <relativePath>../scripts/packages</relativePath>
   </parent>
   <artifactId>ha-agent</artifactId>

@@ -13,7 +13,7 @@ spec:
       securityContext: {runAsNonRoot: true, runAsUser: 999, runAsGroup: 999, fsGroup: 999, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: hactl
-          image: ha-arbiter/cli:1.0.0-rc.1
+          image: ha-arbiter/cli:1.0.0-rc.2
           command: [bash, -ec, "install -m 0600 /run/secret/user-admin.key /tmp; exec sleep infinity"]
           env:
             - {name: HA_MASTERS, value: "ha-master-0.ha-master:7301,ha-master-1.ha-master:7301,ha-master-2.ha-master:7301"}

@@ -77,7 +77,7 @@ spec:
       initContainers:
         # A Secret's files are readable by the group, which the master rejects. The master also gets no other pod's key.
         - name: credentials
-          image: ha-arbiter/master:1.0.0-rc.1
+          image: ha-arbiter/master:1.0.0-rc.2
           command:
             - bash
             - -ec
@@ -90,7 +90,7 @@ spec:
             - {name: credentials, mountPath: /run/credentials}
       containers:
         - name: master
-          image: ha-arbiter/master:1.0.0-rc.1
+          image: ha-arbiter/master:1.0.0-rc.2
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
           # No CPU limit: a throttled leader causes elections.
           resources: {requests: {cpu: 500m, memory: 1Gi}, limits: {memory: 1Gi}}

@@ -89,7 +89,7 @@ spec:
       initContainers:
         # A Secret's files are readable by the group, which the agent rejects. The member also gets no other pod's key.
         - name: credentials
-          image: ha-arbiter/agent:1.0.0-rc.1
+          image: ha-arbiter/agent:1.0.0-rc.2
           command:
             - bash
             - -ec
@@ -112,7 +112,7 @@ spec:
             - {name: data, mountPath: /var/lib/mysql, subPath: mysql}
         # Sidecars stop after the server, so the agent can report its exit.
         - name: watchdog
-          image: ha-arbiter/agent:1.0.0-rc.1
+          image: ha-arbiter/agent:1.0.0-rc.2
           restartPolicy: Always
           args: [watchdog, --config, /etc/ha-arbiter/ha-agent.yaml]
           securityContext: *unprivileged
@@ -123,7 +123,7 @@ spec:
             - {name: data, mountPath: /var/lib/mysql, subPath: mysql}
             - {name: data, mountPath: /var/lib/ha-arbiter, subPath: ha-arbiter}
         - name: agent
-          image: ha-arbiter/agent:1.0.0-rc.1
+          image: ha-arbiter/agent:1.0.0-rc.2
           restartPolicy: Always
           securityContext: *unprivileged
           resources: *agent-resources

@@ -3,7 +3,7 @@
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
-  <parent><groupId>org.haarbiter</groupId><artifactId>dns-adapter</artifactId><version>1.0.0-rc.1</version></parent>
+  <parent><groupId>org.haarbiter</groupId><artifactId>dns-adapter</artifactId><version>1.0.0-rc.2</version></parent>
   <artifactId>dns-server</artifactId>
   <name>HA Arbiter: embedded DNS server</name>
 
