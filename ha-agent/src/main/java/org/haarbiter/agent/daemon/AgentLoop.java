@@ -781,12 +781,20 @@ public final class AgentLoop implements AutoCloseable {
             engine.rebuild(
                     step.donor(),
                     new RebuildOptions(step.epoch(), step.maxMibPerSecond(), () -> step.mayErase(latestGoal)),
-                    (stage, done, total) -> rebuildProgress = "Rebuilding from " + step.donor() + ": " + stage + ", "
-                            + (done >> 20) + (total < 0 ? "" : " of " + (total >> 20)) + " MB.",
+                    (stage, done, total) -> rebuildProgress =
+                            "Rebuilding from " + step.donor() + ": " + stage + describeSize(done, total) + ".",
                     REBUILD_TIMEOUT);
         } finally {
             rebuildProgress = null;
         }
+    }
+
+    /** Empty for a stage that copies nothing, such as a restart. */
+    private static String describeSize(long doneBytes, long totalBytes) {
+        if (totalBytes >= 0) {
+            return ", " + (doneBytes >> 20) + " of " + (totalBytes >> 20) + " MB";
+        }
+        return doneBytes == 0 ? "" : ", " + (doneBytes >> 20) + " MB";
     }
 
     private static long toNanos(long millis) {
