@@ -158,13 +158,14 @@ public final class ApplicationsBench implements Callable<Integer> {
                         "")
                 .withLayout(TestClusterSpec.Layout.VIRTUAL_IP)
                 .withExtraHosts(List.of(HOST))
+                .withTls(true)
                 .withDisks(faults.contains(Fault.POWER_LOSS));
         try (TestCluster opened = TestCluster.open(spec)) {
             cluster = opened;
             host = cluster.topology().node(HOST);
             BankApplication.createTables(awaitHealthy(), ACCOUNTS);
             System.out.println("conditions: " + MEMBERS + " " + engine.label() + " members with " + ACCOUNTS / 1_000
-                    + " MB of data and buffer pools of 32 MB, profile normal, HikariCP and Connector/J with "
+                    + " MB of data, profile normal, HikariCP and Connector/J with "
                     + (tuned ? "timeouts and a DNS cache of 1 s" : "their defaults") + ", " + watchers
                     + " further watchers");
             startWatchers();
@@ -262,8 +263,7 @@ public final class ApplicationsBench implements Callable<Integer> {
     }
 
     private String url(Route route, int port) {
-        String client = BankApplication.clientUrl(
-                "mysql", TestCluster.GROUP, cluster.masters().sentinelAddresses());
+        String client = cluster.clientUrl("mysql");
         String options = "/app?allowPublicKeyRetrieval=true" + (tuned ? TIMEOUTS : "");
         return switch (route) {
             case DNS -> "jdbc:mysql://" + name + ":" + port + options;

@@ -5,7 +5,10 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.sql.Statement;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -215,7 +218,8 @@ public final class OverheadBench implements Callable<Integer> {
             throws IOException, SQLException, DataClient.Failure, InterruptedException {
         TestClusterSpec spec = TestClusterSpec.withProductDefaults(
                         engine, Collections.nCopies(MEMBERS, "north"), workDir, "")
-                .withLayout(TestClusterSpec.Layout.ONE_MACHINE);
+                .withLayout(TestClusterSpec.Layout.ONE_MACHINE)
+                .withTls(true);
         try (TestCluster cluster = setup.equals(Setup.ADOPTED)
                 ? TestCluster.open(spec)
                 : TestCluster.openControl(spec, !setup.equals(Setup.ASYNCHRONOUS), configuration(spec, setup))) {
@@ -231,6 +235,9 @@ public final class OverheadBench implements Callable<Integer> {
             double stallSeconds = largeTransaction ? measureStall(cluster) : 0;
             if (engine.isSql() && !setup.equals(Setup.ASYNCHRONOUS)) {
                 requireSemiSync(cluster.servers().sqlGroup().primary(), engine);
+            }
+            if (engine.isSql() && setup.equals(Setup.ADOPTED)) {
+                requireEncryptedReplication(cluster.servers().sqlGroup(), engine);
             }
             return new Run(
                     engine.label(),
@@ -322,6 +329,22 @@ public final class OverheadBench implements Callable<Integer> {
         long startNanos = System.nanoTime();
         cluster.servers().awaitReplicas(cluster.servers().group().primary(), ++lastMarker);
         return (System.nanoTime() - startNanos) / 1e9;
+    }
+
+    /** The test bed provisions its replicas without TLS, which would look faster. */
+    private static void requireEncryptedReplication(ReplicatedGroup<SqlServer> group, Engine engine)
+            throws SQLException {
+        String column = (engine == Engine.MYSQL ? "Source" : "Master") + "_SSL_Verify_Server_Cert";
+        for (SqlServer replica : group.servers().subList(1, MEMBERS)) {
+            try (Connection connection = replica.connectAsRoot();
+                    Statement statement = connection.createStatement();
+                    ResultSet status = statement.executeQuery("SHOW REPLICA STATUS")) {
+                if (!status.next() || !"Yes".equals(status.getString(column))) {
+                    throw new IllegalStateException(
+                            replica + " must verify its source, but " + column + " is not Yes.");
+                }
+            }
+        }
     }
 
     /** A server falls back to asynchronous replication without an error, and would then look faster. */

@@ -140,10 +140,11 @@ public final class SurviveBench implements Callable<Integer> {
                 "round trip", "policy", "1 client: median and p99, ms", THROUGHPUT_CONNECTIONS + " clients: commits/s");
         for (int delayMillis : delaysMillis) {
             try (TestCluster cluster = TestCluster.open(TestClusterSpec.withProductDefaults(
-                    Engine.valueOf(engine.toUpperCase(Locale.ROOT)),
-                    SITES,
-                    WorkDirectories.createTemporary("ha-arbiter-bench-"),
-                    ""))) {
+                            Engine.valueOf(engine.toUpperCase(Locale.ROOT)),
+                            SITES,
+                            WorkDirectories.createTemporary("ha-arbiter-bench-"),
+                            "")
+                    .withTls(true))) {
                 measure(cluster, delayMillis);
             }
         }

@@ -43,7 +43,7 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         description = "Injects a fault into a real primary and shows the failover.")
 public final class Demo implements Callable<Integer> {
-    /** The load of the README's figures. */
+    /** The rate of the measured client in the README's figures. */
     private static final int WRITES_PER_SECOND = 200;
 
     private static final int HEAVY_WRITES_PER_SECOND = 1_000;
@@ -262,9 +262,7 @@ public final class Demo implements Callable<Integer> {
 
     private BankApplication startApplication(TestCluster cluster) throws SQLException {
         BankApplication.createTables(cluster.awaitSteady(START_TIMEOUT), ACCOUNTS);
-        String url = BankApplication.clientUrl(
-                        engine.label(), TestCluster.GROUP, cluster.masters().sentinelAddresses())
-                + BankApplication.COMMIT_TABLE_OPTION;
+        String url = cluster.clientUrl(engine.label()) + BankApplication.COMMIT_TABLE_OPTION;
         log("an application with HikariCP makes " + TRANSFERS_PER_SECOND + " bank transfers a second through " + url);
         BankApplication application =
                 new BankApplication(url, cluster.topology().clientHost(), TRANSFERS_PER_SECOND, ACCOUNTS);

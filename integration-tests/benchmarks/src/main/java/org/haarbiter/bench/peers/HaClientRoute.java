@@ -13,7 +13,6 @@ import org.haarbiter.client.HaDataSource;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.server.TestAccount;
-import org.haarbiter.testkit.workload.BankApplication;
 
 /** The arbiter's route for MySQL and MariaDB: {@code ha-client} around HikariCP, both with their defaults. */
 final class HaClientRoute implements ClientRoute {
@@ -34,9 +33,7 @@ final class HaClientRoute implements ClientRoute {
     HaClientRoute(TestCluster cluster) {
         // Connections with the same masters and password share their links to the masters, but each route stands for a
         // process on another host. The masters accept any password.
-        pool.setJdbcUrl(BankApplication.clientUrl(
-                        "mysql", TestCluster.GROUP, cluster.masters().sentinelAddresses())
-                + "&sslMode=DISABLED&haPassword=" + UUID.randomUUID());
+        pool.setJdbcUrl(cluster.clientUrl("mysql") + "&sslMode=DISABLED&haPassword=" + UUID.randomUUID());
         pool.setUsername(TestAccount.APPLICATION.user());
         pool.setPassword(TestAccount.APPLICATION.password());
         source = new HaDataSource(pool);

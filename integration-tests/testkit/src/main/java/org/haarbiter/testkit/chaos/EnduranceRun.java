@@ -30,6 +30,7 @@ import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.chaos.EpisodeGenerator.Episode;
 import org.haarbiter.testkit.cluster.ArbiterApi;
 import org.haarbiter.testkit.cluster.DaemonSetup;
+import org.haarbiter.testkit.cluster.TestCertificateAuthority;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.server.MysqlServer;
 import org.haarbiter.testkit.server.SqlServer;
@@ -43,12 +44,11 @@ final class EnduranceRun implements DaemonSetup, AutoCloseable {
      * The audit log and the backups reach these limits during the warm-up. The adoption waits for a slow agent, which
      * TLS would exclude afterwards.
      */
-    static final String MASTER_SETTINGS = """
-            access: {certificates: {%s: admin}}
+    static final String MASTER_SETTINGS = TestCertificateAuthority.ACCESS_SETTING + """
             adoption-delay-millis: 15000
             audit-max-megabytes: 1
             backup: {interval-seconds: 60, keep: 3}
-            """.formatted(ShortLivedCertificates.ADMIN);
+            """;
 
     /** A shorter run may end before each history has filled up, and each sawtooth has dropped. */
     static final int JUDGED_MINUTES = 120;

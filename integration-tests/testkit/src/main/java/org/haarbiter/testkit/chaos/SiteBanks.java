@@ -8,10 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestTopology;
@@ -44,30 +41,15 @@ final class SiteBanks implements AutoCloseable {
             throw new IOException("cannot create the bank's tables: " + e.getMessage(), e);
         }
         List<BankApplication> banks = new ArrayList<>();
-        List<HostPort> masters = cluster.masters().sentinelAddresses();
-        String pin = clusterParameter(cluster);
         for (String site : TestTopology.CLIENT_SITES) {
             // The masters accept any password. Equal settings would share connections from another host's network
             // namespace.
-            String url = BankApplication.clientUrl(DRIVERS.get(banks.size()), TestCluster.GROUP, masters)
-                    + BankApplication.COMMIT_TABLE_OPTION + pin + "&haPassword=" + site
+            String url = cluster.clientUrl(DRIVERS.get(banks.size()))
+                    + BankApplication.COMMIT_TABLE_OPTION + "&haPassword=" + site
                     + cluster.spec().workDir().getFileName();
             banks.add(new BankApplication(url, cluster.topology().clientHost(site), TRANSFERS_PER_SECOND, ACCOUNTS));
         }
         return new SiteBanks(banks);
-    }
-
-    /** The {@code haCluster} of the URL that the masters recommend; empty if they have no TLS. */
-    private static String clusterParameter(TestCluster cluster) {
-        String url = cluster.api()
-                .await(
-                        TestCluster.GROUP,
-                        "has a JDBC URL",
-                        Duration.ofMinutes(1),
-                        group -> !group.jdbcUrl().isEmpty())
-                .jdbcUrl();
-        Matcher parameter = Pattern.compile("&haCluster=[^&]+").matcher(url);
-        return parameter.find() ? parameter.group() : "";
     }
 
     void awaitCommits(int count, Duration timeout) {

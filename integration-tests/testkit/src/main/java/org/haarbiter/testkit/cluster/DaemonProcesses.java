@@ -5,6 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.TreeMap;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
@@ -20,6 +21,7 @@ final class DaemonProcesses {
     private final String prefix;
     private final DaemonSetup setup;
     private final TreeMap<String, ChildProcess> processes = new TreeMap<>();
+    private final TreeMap<String, DaemonSetup.Daemon> daemons = new TreeMap<>();
 
     /** Creates an empty set. Each process, and its directory in {@code workDir}, is named {@code prefix + name}. */
     DaemonProcesses(String program, Path workDir, String prefix, DaemonSetup setup) {
@@ -53,15 +55,13 @@ final class DaemonProcesses {
     }
 
     /** Writes a configuration file and registers its process, without starting it. */
-    ChildProcess configure(String name, Host host, String config) throws IOException {
+    ChildProcess configure(String name, Host host, String address, String config) throws IOException {
         Files.createDirectories(directory(name));
-        DaemonSetup.Daemon daemon = daemon(name, host);
+        DaemonSetup.Daemon daemon =
+                new DaemonSetup.Daemon(program.equals("ha-master"), name, host, address, directory(name));
+        daemons.put(name, daemon);
         Files.writeString(configFile(name), setup.prepare(daemon) + config);
         return register(name, host, launcher(setup.environment(daemon)), configFile(name), directory(name));
-    }
-
-    private DaemonSetup.Daemon daemon(String name, Host host) {
-        return new DaemonSetup.Daemon(program.equals("ha-master"), name, host, directory(name));
     }
 
     /** Registers a process without starting it. It replaces any process of that name. */
@@ -77,7 +77,7 @@ final class DaemonProcesses {
     /** Stops a process gracefully and starts it with another command. Does not wait for it to be ready. */
     void restart(String name, Host host, List<String> launcher) throws IOException {
         stopGracefully(get(name));
-        List<String> command = withEnvironment(setup.environment(daemon(name, host)), launcher);
+        List<String> command = withEnvironment(setup.environment(Objects.requireNonNull(daemons.get(name))), launcher);
         register(name, host, command, configFile(name), directory(name)).start();
     }
 

@@ -21,8 +21,8 @@ public interface DaemonSetup {
         }
     };
 
-    /** A master or an agent, and the directory of its files. */
-    record Daemon(boolean master, String name, Host host, Path directory) {}
+    /** A master or an agent, the IP address on which it listens, and the directory of its files. */
+    record Daemon(boolean master, String name, Host host, String address, Path directory) {}
 
     /**
      * Creates the files that the process needs before its first start, and returns further lines of its configuration.

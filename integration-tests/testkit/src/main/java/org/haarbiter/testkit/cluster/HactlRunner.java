@@ -33,7 +33,7 @@ public final class HactlRunner {
         command.add(Checkout.launcher("hactl"));
         command.addAll(List.of(arguments));
         ProcessBuilder builder = new ProcessBuilder(command);
-        builder.environment().put("HA_MASTERS", cluster.api().addresses());
+        builder.environment().putAll(cluster.hactlEnvironment());
         return builder;
     }
 }

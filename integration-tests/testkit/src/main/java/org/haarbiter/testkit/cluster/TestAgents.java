@@ -167,7 +167,8 @@ public final class TestAgents {
         if (spec.layout() == TestClusterSpec.Layout.VIRTUAL_IP && groupName.equals(TestCluster.GROUP)) {
             config += "virtual-ips: [\"" + String.join("\", \"", TestTopology.VIRTUAL_IPS) + "\"]\n";
         }
-        return processes.configure(server.name(), topology.host(server.name()), config);
+        return processes.configure(
+                server.name(), topology.host(server.name()), server.address().host(), config);
     }
 
     /**
@@ -216,7 +217,8 @@ public final class TestAgents {
                     "user: " + TestAccount.AGENT.user() + "\npassword: " + TestAccount.AGENT.password() + "\n");
             config += "  credentials-file: credentials.yaml\n";
         }
-        return processes.configure(node.name(), topology.host(node.name()), config);
+        return processes.configure(
+                node.name(), topology.host(node.name()), node.http().host(), config);
     }
 
     private String masterAddresses() {
@@ -225,9 +227,10 @@ public final class TestAgents {
                 .collect(Collectors.joining(", "));
     }
 
-    private static String sqlLines(SqlServer server) {
-        return """
-                  replication-tls: disabled
+    private String sqlLines(SqlServer server) {
+        Path ca = servers.tlsFiles(server.name()).ca();
+        return (spec.tls() ? "  replication-ca-file: " + ca + "\n" : "  replication-tls: disabled\n")
+                + """
                   tools-directory: %s
                   stop-command: %s
                   start-command: %s

@@ -6,11 +6,15 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.ServerBinaries;
@@ -20,6 +24,8 @@ import org.haarbiter.testkit.server.MysqlServer;
 import org.haarbiter.testkit.server.ReplicatedGroup;
 import org.haarbiter.testkit.server.ServerSpec;
 import org.haarbiter.testkit.server.SqlServer;
+import org.haarbiter.testkit.workload.BankApplication;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A complete deployment: masters, a group of database servers with their agents, and a DNS server. All are real
@@ -51,13 +57,25 @@ public final class TestCluster implements AutoCloseable {
     private final TestServers servers;
     private final TestAgents agents;
 
-    private TestCluster(TestClusterSpec spec, TestTopology topology, DaemonSetup setup) throws IOException {
+    /** Null unless the specification has TLS. */
+    private final @Nullable TlsDirectory adminFiles;
+
+    private TestCluster(TestClusterSpec spec, TestTopology topology, DaemonSetup additions) throws IOException {
+        if (spec.tls() && !additions.equals(DaemonSetup.NONE)) {
+            throw new IllegalArgumentException("A cluster with TLS cannot have another DaemonSetup.");
+        }
+        TestCertificateAuthority authority =
+                spec.tls() ? new TestCertificateAuthority(TestCertificateAuthority.YEAR) : null;
+        DaemonSetup setup = authority == null ? additions : authority;
+        this.adminFiles = authority == null
+                ? null
+                : authority.writeAdminFiles(spec.workDir().resolve("admin"));
         this.spec = spec;
         this.topology = topology;
         this.disks = new TestDisks(spec);
         this.dns = new TestDns(spec, topology);
         this.masters = new TestMasters(spec, topology, setup);
-        this.servers = new TestServers(spec, topology, disks);
+        this.servers = new TestServers(spec, topology, disks, authority);
         this.agents = new TestAgents(spec, topology, masters, servers, setup);
     }
 
@@ -105,7 +123,7 @@ public final class TestCluster implements AutoCloseable {
             TestClusterSpec spec, Function<ServerSpec, SqlServer> mysqlFactory, List<String> settings)
             throws IOException {
         return create(
-                spec.withServerSettings(BaseSettings.STOCK),
+                spec.withServerSettings(BaseSettings.STOCK).withTls(false),
                 DaemonSetup.NONE,
                 cluster -> cluster.servers.start(mysqlFactory, number -> settings));
     }
@@ -124,7 +142,7 @@ public final class TestCluster implements AutoCloseable {
     /** The same with additional lines in each server's configuration file. */
     public static TestCluster openControl(TestClusterSpec spec, boolean semiSync, List<String> settings)
             throws IOException {
-        return create(spec.withServerSettings(BaseSettings.STOCK), DaemonSetup.NONE, cluster -> {
+        return create(spec.withServerSettings(BaseSettings.STOCK).withTls(false), DaemonSetup.NONE, cluster -> {
             cluster.servers.startControl(semiSync, settings);
             cluster.disks.sync();
             cluster.dns
@@ -217,6 +235,33 @@ public final class TestCluster implements AutoCloseable {
     /** The client of the masters' admin API. */
     public ArbiterApi api() {
         return masters.api();
+    }
+
+    /** The variables with which {@code hactl} reaches the masters as an admin. */
+    Map<String, String> hactlEnvironment() {
+        if (adminFiles == null) {
+            return Map.of("HA_MASTERS", api().addresses());
+        }
+        return Map.of(
+                "HA_MASTERS", api().addresses(),
+                "HA_CA", adminFiles.ca().toString(),
+                "HA_CERT", adminFiles.certificate().toString(),
+                "HA_KEY", adminFiles.key().toString());
+    }
+
+    /**
+     * The main group's URL for {@code ha-client} with the driver {@code mysql} or {@code mariadb}. If the masters have
+     * TLS, it has the {@code haCluster} that they recommend.
+     */
+    public String clientUrl(String driver) {
+        String recommended = api().await(
+                        GROUP,
+                        "has a JDBC URL",
+                        START_TIMEOUT,
+                        group -> !group.jdbcUrl().isEmpty())
+                .jdbcUrl();
+        Matcher pin = Pattern.compile("&haCluster=[^&]+").matcher(recommended);
+        return BankApplication.clientUrl(driver, GROUP, masters.sentinelAddresses()) + (pin.find() ? pin.group() : "");
     }
 
     /** A master's process. */

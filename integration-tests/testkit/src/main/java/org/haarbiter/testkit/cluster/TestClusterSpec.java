@@ -28,6 +28,8 @@ import org.haarbiter.testkit.server.BaseSettings;
  * @param productDefaults true to omit the arbiter's settings that make tests faster, such as no failover cooldown
  * @param serverSettings the settings of the main group's servers
  * @param disks true for {@link TestDisks}, which a power loss needs
+ * @param tls true for TLS wherever joining and adoption turn it on: between masters and agents, and for the replication
+ *     of the main group's SQL servers. A cluster without the arbiter has none
  */
 public record TestClusterSpec(
         Engine engine,
@@ -44,7 +46,8 @@ public record TestClusterSpec(
         List<String> memberSites,
         boolean productDefaults,
         BaseSettings serverSettings,
-        boolean disks) {
+        boolean disks,
+        boolean tls) {
 
     private static final int DEFAULT_NODES = 3;
 
@@ -138,6 +141,7 @@ public record TestClusterSpec(
                 List.of(),
                 false,
                 BaseSettings.COMPACT,
+                false,
                 false);
     }
 
@@ -201,6 +205,7 @@ public record TestClusterSpec(
                 List.copyOf(memberSites),
                 true,
                 BaseSettings.ADOPTED,
+                false,
                 false);
     }
 
@@ -266,6 +271,11 @@ public record TestClusterSpec(
         return with(copy -> copy.disks = enabled);
     }
 
+    /** A copy with or without {@link #tls}. */
+    public TestClusterSpec withTls(boolean enabled) {
+        return with(copy -> copy.tls = enabled);
+    }
+
     private TestClusterSpec with(Consumer<Builder> change) {
         Builder copy = new Builder();
         change.accept(copy);
@@ -284,7 +294,8 @@ public record TestClusterSpec(
                 copy.memberSites,
                 productDefaults,
                 copy.serverSettings,
-                copy.disks);
+                copy.disks,
+                copy.tls);
     }
 
     /** The components that a copy may change. */
@@ -299,5 +310,6 @@ public record TestClusterSpec(
         List<String> memberSites = memberSites();
         BaseSettings serverSettings = serverSettings();
         boolean disks = disks();
+        boolean tls = tls();
     }
 }

@@ -77,6 +77,7 @@ public final class TestMasters {
                             + (spec.productDefaults() || spec.masterSettings().contains("rebuild:")
                                     ? ""
                                     : "rebuild: {policy: manual}\n")
+                            + (spec.tls() ? TestCertificateAuthority.ACCESS_SETTING : "")
                             + spec.masterSettings(),
                     // Most tests inject repeated faults, and a cooldown would delay each failover.
                     spec.productDefaults() || spec.masterSettings().contains("failover-cooldown")
@@ -87,7 +88,7 @@ public final class TestMasters {
                     TestCluster.ZONE,
                     (dns.providerConfig() + (spec.productDefaults() ? "" : "verify-interval-millis: 5000\n"))
                             .indent(2));
-            processes.configure("m" + i, topology.masterHost(i), MasterFile.of(config));
+            processes.configure("m" + i, topology.masterHost(i), topology.masterAddress(i), MasterFile.of(config));
             disks.mount("m" + i, processes.directory("m" + i).resolve("raft"));
         }
     }
@@ -115,7 +116,7 @@ public final class TestMasters {
         String config = Files.readString(processes.configFile("m1"))
                 .replace("name: m1\n", "name: " + name + "\njoin: true\n")
                 .replace("data-directory:", masterLine(number) + "data-directory:");
-        return processes.configure(name, topology.masterHost(number), config);
+        return processes.configure(name, topology.masterHost(number), topology.masterAddress(number), config);
     }
 
     /** The masters' names, sorted. */

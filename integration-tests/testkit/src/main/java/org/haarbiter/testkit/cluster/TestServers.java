@@ -11,6 +11,7 @@ import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.VirtualNetwork;
@@ -35,11 +36,13 @@ import redis.clients.jedis.Jedis;
 public final class TestServers {
     static final int PORT = 13_306;
 
+    private static final Duration MARKER_TIMEOUT = Duration.ofSeconds(90);
     private static final Duration CATCH_UP_TIMEOUT = Duration.ofMinutes(30);
 
     private final TestClusterSpec spec;
     private final TestTopology topology;
     private final TestDisks disks;
+    private final @Nullable TestCertificateAuthority authority;
     private final List<AutoCloseable> resources = new ArrayList<>();
 
     /** Feeds the Elasticsearch clusters. */
@@ -52,7 +55,12 @@ public final class TestServers {
     /** The main group's MariaDB, Elasticsearch or OpenSearch; null for the engine's default. */
     private ServerBinaries.@Nullable Program program;
 
-    TestServers(TestClusterSpec spec, TestTopology topology, TestDisks disks) {
+    TestServers(
+            TestClusterSpec spec,
+            TestTopology topology,
+            TestDisks disks,
+            @Nullable TestCertificateAuthority authority) {
+        this.authority = authority;
         this.spec = spec;
         this.topology = topology;
         this.disks = disks;
@@ -79,7 +87,28 @@ public final class TestServers {
         if (spec.engine() == TestClusterSpec.Engine.REDIS) {
             // A fenced Redis server has no source, so only a running topology can be adopted.
             group().enableWritesManually();
+        } else if (authority != null && spec.engine().isSql()) {
+            verifySources();
         }
+    }
+
+    /** Does the part of {@code hactl adopt}: an agent leaves a channel alone that already has the right source. */
+    private void verifySources() throws IOException {
+        String change = spec.engine() == TestClusterSpec.Engine.MYSQL
+                ? "CHANGE REPLICATION SOURCE TO SOURCE_SSL=1, SOURCE_SSL_VERIFY_SERVER_CERT=1, SOURCE_SSL_CA='%s'"
+                : "CHANGE MASTER TO MASTER_SSL=1, MASTER_SSL_VERIFY_SERVER_CERT=1, MASTER_SSL_CA='%s'";
+        for (SqlServer replica : sqlGroup().servers().subList(1, spec.members())) {
+            try {
+                replica.executeAsRoot(change.formatted(tlsFiles(replica.name()).ca()));
+            } catch (SQLException e) {
+                throw new IOException("cannot turn on TLS for " + replica + ": " + e.getMessage(), e);
+            }
+        }
+    }
+
+    /** The certificate, key and CA of a SQL server of the main group, if the cluster has TLS. */
+    TlsDirectory tlsFiles(String server) {
+        return new TlsDirectory(spec.workDir().toAbsolutePath().resolve("tls-" + server));
     }
 
     /** Starts the main group as {@link TestCluster#openControl} describes. */
@@ -102,7 +131,7 @@ public final class TestServers {
     /** Writes a new ID to the main group's primary, and waits until all of its servers have that write. */
     public void awaitReplicas(DatabaseServer primary, long id) throws DataClient.Failure {
         DataClient client = dataClient();
-        int timeoutMillis = Math.toIntExact(CATCH_UP_TIMEOUT.toMillis());
+        int timeoutMillis = Math.toIntExact(MARKER_TIMEOUT.toMillis());
         DataClient.Session session = client.connect(primary.address(), timeoutMillis, timeoutMillis);
         try {
             session.write(id);
@@ -155,6 +184,15 @@ public final class TestServers {
             if (spec.productDefaults() && spec.engine() == TestClusterSpec.Engine.REDIS) {
                 // Without persistence, nothing would be left to check after a power-off of all members.
                 lines.add("appendonly yes");
+            }
+            if (authority != null && spec.engine().isSql()) {
+                TlsDirectory files = tlsFiles(topology.memberName(i));
+                authority.writeServerFiles(files.path(), memberAddress(i).host());
+                lines.addAll(
+                        List.of("ssl_ca=" + files.ca(), "ssl_cert=" + files.certificate(), "ssl_key=" + files.key()));
+                if (spec.engine() == TestClusterSpec.Engine.MARIADB) {
+                    lines.add("ssl");
+                }
             }
             servers.add(ServerSpec.of(topology.memberName(i), memberAddress(i), i, spec.workDir())
                     .withHost(topology.host(topology.serverHosts(i).get(0)))
