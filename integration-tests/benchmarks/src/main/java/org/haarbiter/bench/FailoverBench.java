@@ -15,14 +15,9 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.ToDoubleFunction;
 import org.haarbiter.common.api.GroupView;
-import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.demo.Demo;
 import org.haarbiter.testkit.VirtualNetwork;
@@ -41,7 +36,7 @@ import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.haarbiter.testkit.server.BaseSettings;
 import org.haarbiter.testkit.server.DatabaseServer;
 import org.haarbiter.testkit.workload.DataClient;
-import org.haarbiter.testkit.workload.LoadToolRunner;
+import org.haarbiter.testkit.workload.SteadyLoad;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -301,22 +296,18 @@ public final class FailoverBench implements Callable<Integer> {
         WorkDirectories.delete(workDir);
     }
 
-    /** Returns after {@code --seconds}. sysbench continues until the fault disconnects it. */
-    private void startSysbench(TestCluster cluster, HostPort primary) throws IOException, InterruptedException {
-        LoadToolRunner tools = new LoadToolRunner(cluster.topology().clientHost());
-        tools.createTables(primary);
-        FutureTask<LoadToolRunner.Throughput> sysbench = new FutureTask<>(
-                () -> tools.sysbench(primary, seconds + Math.toIntExact(START_TIMEOUT.toSeconds()), sysbenchRate));
-        new Thread(sysbench, "sysbench").start();
-        try {
-            throw new IOException("sysbench has ended before the fault: " + sysbench.get(seconds, TimeUnit.SECONDS));
-        } catch (ExecutionException e) {
-            throw new IOException("sysbench has failed before the fault: " + e.getCause(), e);
-        } catch (TimeoutException e) {
-            GroupView group = Objects.requireNonNull(cluster.api().group(TestCluster.GROUP));
-            System.out.println("the arbiter estimates a failover at "
-                    + Objects.requireNonNull(group.readiness()).failoverMillis() + " ms");
+    /** Returns after {@code --seconds}, with the load still running; null without {@code --sysbench}. */
+    private @Nullable SteadyLoad startSysbench(TestCluster cluster, DatabaseServer primary)
+            throws IOException, InterruptedException {
+        if (sysbenchRate == 0) {
+            return null;
         }
+        SteadyLoad load = new SteadyLoad(cluster.topology().clientHost(), primary, sysbenchRate);
+        load.sustain(Duration.ofSeconds(seconds));
+        GroupView group = Objects.requireNonNull(cluster.api().group(TestCluster.GROUP));
+        System.out.println("the arbiter estimates a failover at "
+                + Objects.requireNonNull(group.readiness()).failoverMillis() + " ms");
+        return load;
     }
 
     private void runWithArbiter(TestCluster cluster, Series series, String suffix)
@@ -443,9 +434,7 @@ public final class FailoverBench implements Callable<Integer> {
         int totalRuns = warm ? warmUps + runs : 1;
         for (int run = 1; run <= totalRuns; run++) {
             DatabaseServer primary = system.awaitRecovered(START_TIMEOUT);
-            if (sysbenchRate > 0) {
-                startSysbench(cluster, primary.address());
-            }
+            SteadyLoad load = startSysbench(cluster, primary);
             FailoverRun.Result result = FailoverRun.run(
                     cluster,
                     system,
@@ -456,6 +445,9 @@ public final class FailoverBench implements Callable<Integer> {
                             rate,
                             ++runCount * FailoverRun.IDS_PER_RUN),
                     primary);
+            if (load != null) {
+                load.close();
+            }
             series.lostWrites += result.lost();
             series.twoWritersMillis += result.twoWritersMillis();
             if (run <= warmUps) {

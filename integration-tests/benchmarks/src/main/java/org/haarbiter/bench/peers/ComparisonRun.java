@@ -15,6 +15,7 @@ import org.haarbiter.testkit.VirtualNetwork;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.server.DatabaseServer;
 import org.haarbiter.testkit.workload.HistoryChecker;
+import org.haarbiter.testkit.workload.SteadyLoad;
 import org.haarbiter.testkit.workload.WriteHistory;
 import org.haarbiter.testkit.workload.WriteHistory.Acknowledgement;
 
@@ -27,6 +28,12 @@ final class ComparisonRun {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
     private static final long SECOND_CLIENT_FIRST_ID = 100_000_000;
     private static final Duration PAUSE = Duration.ofSeconds(1);
+
+    /** The load beside the measured clients: about 60 % of what plain semi-sync, or Redis, can take on two cores. */
+    private static final int SYSBENCH_RATE = 300;
+
+    private static final int REDIS_RATE = 15_000;
+    private static final Duration LOAD_BEFORE_FAULT = Duration.ofSeconds(10);
 
     /** How long a fault lasts after the failover, and how long the clients must then agree on the primary. */
     private static final Duration HOLD = Duration.ofSeconds(3);
@@ -91,11 +98,14 @@ final class ComparisonRun {
     static Result run(Testbed testbed, ClientRoute.Factory routes, Fault fault) throws Exception {
         ComparisonRun run = new ComparisonRun(testbed);
         long faultNanos;
-        try {
-            run.startClient(routes, run.cluster.topology().clientHost(), 1);
+        Host clientHost = run.cluster.topology().clientHost();
+        int rate = run.cluster.spec().engine().isSql() ? SYSBENCH_RATE : REDIS_RATE;
+        try (SteadyLoad load = new SteadyLoad(clientHost, run.oldPrimary, rate)) {
+            run.startClient(routes, clientHost, 1);
             if (fault == Fault.PARTITION) {
                 run.startClient(routes, run.oldHost, SECOND_CLIENT_FIRST_ID);
             }
+            load.sustain(LOAD_BEFORE_FAULT);
             run.awaitSteadyWrites();
             faultNanos = System.nanoTime();
             run.inject(fault);

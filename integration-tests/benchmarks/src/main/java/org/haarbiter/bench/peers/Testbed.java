@@ -38,7 +38,9 @@ final class Testbed implements AutoCloseable {
 
     Testbed(Engine engine, Path workDir) {
         spec = TestClusterSpec.withProductDefaults(engine, Collections.nCopies(SERVERS, "north"), workDir, "")
-                .withLayout(TestClusterSpec.Layout.SEPARATE_HOSTS);
+                .withLayout(TestClusterSpec.Layout.SEPARATE_HOSTS)
+                .withDisks(true)
+                .withTls(true);
     }
 
     /** The servers' program. MySQL is 8.0 if that is installed, because MHA supports nothing newer. */
@@ -82,12 +84,19 @@ final class Testbed implements AutoCloseable {
         return cluster;
     }
 
-    /** A peer's SQL servers start read-only, with the timeout that orchestrator recommends. */
+    /**
+     * A peer's SQL servers start read-only, with the timeout that orchestrator recommends, and the applier that adoption
+     * sets up.
+     */
     private List<String> serverSettings(List<String> peerSettings) {
         List<String> lines = new ArrayList<>(
                 spec.engine() == Engine.REDIS
                         ? List.of()
-                        : List.of("super_read_only=ON", "skip_replica_start=ON", "replica_net_timeout=4"));
+                        : List.of(
+                                "super_read_only=ON",
+                                "skip_replica_start=ON",
+                                "replica_net_timeout=4",
+                                "replica_parallel_workers=16"));
         lines.addAll(peerSettings);
         return lines;
     }
@@ -118,25 +127,20 @@ final class Testbed implements AutoCloseable {
     }
 
     /**
-     * Starts a MySQL primary with two replicas. A server that restarts is read-only.
+     * Starts a MySQL primary with two semi-sync replicas. A server that restarts is read-only.
      *
-     * @param tuned whether each commit waits for one replica without a timeout, and replicas give up on a silent
-     *     primary after 1 s
+     * @param tuned whether a commit waits for its replica without the default timeout of 10 s, and replicas give up on a
+     *     silent primary after 1 s
      */
     TestCluster startMysqlReplication(boolean tuned, String... settings) throws IOException, SQLException {
         List<String> lines = new ArrayList<>(List.of(settings));
+        lines.add("rpl_semi_sync_replica_enabled=ON");
         if (tuned) {
-            lines.addAll(List.of(
-                    "rpl_semi_sync_replica_enabled=ON",
-                    "rpl_semi_sync_source_timeout=4294967295",
-                    "replica_net_timeout=1"));
+            lines.addAll(List.of("rpl_semi_sync_source_timeout=4294967295", "replica_net_timeout=1"));
         }
         TestCluster started = startServers(lines);
         started.servers().startReplication(START_TIMEOUT);
-        SqlServer primary = started.servers().sqlGroup().primary();
-        if (tuned) {
-            primary.executeAsRoot("SET GLOBAL rpl_semi_sync_source_enabled=ON");
-        }
+        started.servers().sqlGroup().primary().executeAsRoot("SET GLOBAL rpl_semi_sync_source_enabled=ON");
         return started;
     }
 
