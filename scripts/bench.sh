@@ -12,7 +12,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
                                  [--sysbench RATE [--seconds N]]
        scripts/bench.sh overhead [--engine mysql,mariadb,redis] [--seconds N] [--rounds N] [--work DIRECTORY] [--json]
                                  [--large-transaction] [--set NAME=VALUE|tls]...
-       scripts/bench.sh harm [--engine mysql,mariadb,redis] [--event NAME,...] [--seconds N] [--tables N]
+       scripts/bench.sh harm [--engine mysql,mariadb,redis] [--event NAME,...] [--seconds N] [--tables N] [--json]
        scripts/bench.sh applications [--engine mysql|mariadb] [--fault switchover,kill,hang,power-loss,partition] [--tuned] [--limit SECONDS]
                                      [--route dns,vip,haproxy,ha-client,ha-client-commits] [--switchovers N] [--watchers N] [--json]
        scripts/bench.sh peers [--peer NAME,...] [--engine mysql|mariadb|redis] [--settings NAME,...] [--fault kill,hang,power-loss,partition,pause] [--json]
@@ -44,7 +44,9 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
 
   The data is in memory if /dev/shm has 4 GB free, and 1 ms is added to each flush of a server, agent or master. Every benchmark
   accepts --flush-millis MS to change that. The default is 0 with --work and --baseline containers, which use a real disk. It is
-  also 0 for member and publish, whose published figures are for data in memory.
+  also 0 for member, installed and publish; the latter gives the option to each benchmark that needs it.
+
+  overhead, harm, peers, applications and survive run the arbiter with TLS, also for the replication of MySQL and MariaDB.
 
   failover   Injects a fault into the primary of a real group under load, N times (default 5). Each run starts new masters, agents
              and servers, and measures their first failover with a client that uses the DNS name. Prints min, median, p99 and max
@@ -69,10 +71,11 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
                --set NAME=VALUE Instead, compare plain semi-sync with and without this setting; tls encrypts the replication.
   harm       Runs the same load, at 60 % of the capacity, on three servers without and with the arbiter (needs root). Adds one event
              at a time, for 10 s (--seconds): none, batch-job, schema-change, backup, connection-storm, slow-disk, busy-cpu, many-tables
-             (20,000, or --tables), agent-restarts and master-restarts. Prints the throughput, the longest stall and the errors of
-             both runs. Exits with 1 if only the arbiter's run has an error, a switch or a server that exits.
+             (20,000, or --tables), agent-restarts and master-restarts. Prints the throughput and the longest stall of both
+             runs. Exits with 1 after an error, a switch or the exit of a server.
   peers      Runs the arbiter and its peers on the same servers, through the same faults, each with its usual client (needs root; about
-             30 minutes). The names are arbiter, sentinel, mha, group-replication and orchestrator, which is not installed for you:
+             40 minutes). The primary also has 300 sysbench transactions or 15,000 Redis writes a second, from 10 s before the fault.
+             The names are arbiter, sentinel, mha, group-replication and orchestrator, which is not installed for you:
              set HA_ORCHESTRATOR to its absolute path. The fault pause stops the primary's host for 1 s. Prints the outage, the
              acknowledged writes lost and the time with two writers. Exits with 1 if a run fails or the arbiter breaks a guarantee.
                --settings NAME  defaults, tuned, or for Sentinel also tuned-min-replicas.
@@ -239,7 +242,7 @@ case $command in
     ;;
   peers)
     need_build_tools
-    "$home/scripts/install-servers.sh" mysql mariadb redis bind >&2
+    "$home/scripts/install-servers.sh" mysql mariadb redis bind sysbench >&2
     "$home/scripts/install-servers.sh" mysql-8 mha >&2 || say "continuing without the peers that could not be installed" >&2
     build
     run_java benchmarks org.haarbiter.bench.peers.PeersBench "$@"

@@ -4,7 +4,7 @@ import java.util.Locale;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
 
 /** What happens to a healthy group on top of its load, in the order of a run. {@link EventGenerator} causes each. */
-enum ProductionEvent {
+public enum ProductionEvent {
     NONE,
     BATCH_JOB,
     SCHEMA_CHANGE,
@@ -17,7 +17,8 @@ enum ProductionEvent {
     AGENT_RESTARTS,
     MASTER_RESTARTS;
 
-    boolean appliesTo(Engine engine) {
+    /** False for the events that Redis does not have. */
+    public boolean appliesTo(Engine engine) {
         return engine.isSql() || (this != SCHEMA_CHANGE && this != MANY_TABLES);
     }
 

@@ -36,7 +36,7 @@ public final class PublishBench implements Callable<Integer> {
     /** One more round repeats the runs that failed or were disturbed. */
     private static final int ROUNDS = ResultsFile.RUNS + 1;
 
-    private static final Duration RUN_TIMEOUT = Duration.ofMinutes(10);
+    private static final Duration RUN_TIMEOUT = Duration.ofMinutes(30);
     private static final Duration WAIT_BEFORE = Duration.ofSeconds(60);
 
     /** The kernel needs a moment to free a benchmark's memory and namespaces. */

@@ -8,13 +8,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** The short form of the harm test: an adopted group has no error, switch or exit that its control does not have. */
+/** The short form of the harm test: neither an adopted group nor its control has an error, a switch or an exit. */
 @Tag("harm")
 class HarmIT {
-    /** An event outlasts a lease of 3 s. */
     static List<String> commands() {
         return Stream.of("mysql", "mariadb", "redis")
-                .map(engine -> "harm --engine " + engine + " --seconds 4 --tables 1000")
+                .map(engine -> "harm --engine " + engine + " --seconds 4 --tables 1000 --json")
                 .toList();
     }
 
