@@ -186,7 +186,8 @@ final class GuaranteeDescriber {
             detail += " The required acks are not lowered during a pause.";
             return new Guarantee(failure, false, WRITES_UNTIL_REPLICA, true, detail);
         }
-        if (blocksWritesWith(adoptedGroup, attached - 1)) {
+        // Not Group.blocksWithoutSyncReplica, which excludes Redis: it rejects writes instead of making them wait.
+        if (attached <= 1 && adoptedGroup.policy().onNoSyncReplica() != NoSyncReplicaPolicy.DEGRADE) {
             return new Guarantee(failure, false, WRITES_UNTIL_REPLICA, true, detail);
         }
         String timeout = seconds(snapshot.settings().waits().syncReplicaTimeoutMillis());
@@ -196,15 +197,7 @@ final class GuaranteeDescriber {
 
     /** True if a new primary accepts no writes once this many replicas have been promoted or lost. */
     private boolean blocksWritesAfterFailover(Group adoptedGroup, int goneReplicas) {
-        return adoptedGroup.commitsWait()
-                && blocksWritesWith(adoptedGroup, observed.suitableReplicas().size() - goneReplicas);
-    }
-
-    /** True if a primary with this number of replicas accepts no writes until another one is back. */
-    private static boolean blocksWritesWith(Group adoptedGroup, int replicas) {
-        return replicas < 1
-                && adoptedGroup.requiredAcks() > 0
-                && adoptedGroup.policy().onNoSyncReplica() != NoSyncReplicaPolicy.DEGRADE;
+        return adoptedGroup.blocksWithoutSyncReplica() && observed.suitableReplicas().size() <= goneReplicas;
     }
 
     private String describeDurability(Group adoptedGroup) {
