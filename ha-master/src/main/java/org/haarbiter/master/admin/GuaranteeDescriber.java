@@ -197,7 +197,8 @@ final class GuaranteeDescriber {
 
     /** True if a new primary accepts no writes once this many replicas have been promoted or lost. */
     private boolean blocksWritesAfterFailover(Group adoptedGroup, int goneReplicas) {
-        return adoptedGroup.blocksWithoutSyncReplica() && observed.suitableReplicas().size() <= goneReplicas;
+        return adoptedGroup.blocksWithoutSyncReplica()
+                && observed.suitableReplicas().size() <= goneReplicas;
     }
 
     private String describeDurability(Group adoptedGroup) {
@@ -206,11 +207,7 @@ final class GuaranteeDescriber {
                 if (!adoptedGroup.isLosslessByAcks()) {
                     yield "The candidate first applies the stream to its end" + describeStreamLag() + ".";
                 }
-                yield adoptedGroup.requiredAcks() == 0
-                        ? "The group is not lossless now."
-                        : "Every commit waits for " + adoptedGroup.requiredAcks() + " of "
-                                + replicas(adoptedGroup.syncSet().size()) + describeSyncSet(adoptedGroup)
-                                + ", so a failover needs " + adoptedGroup.requiredSeals() + " of them.";
+                yield adoptedGroup.requiredAcks() == 0 ? "The group is not lossless now." : describeAcks(adoptedGroup);
             }
             case BOUNDED -> "Only a replica within the lag limits is promoted" + describeLaggingReplicas() + ".";
             case AVAILABLE -> "The audit log records the known loss.";
@@ -218,6 +215,17 @@ final class GuaranteeDescriber {
         return adoptedGroup.protocol().supportsMinReplicas()
                 ? text + " A client that must not lose a write sends WAIT 1 after it."
                 : text;
+    }
+
+    private static String describeAcks(Group adoptedGroup) {
+        int required = adoptedGroup.requiredAcks();
+        int size = adoptedGroup.syncSet().size();
+        if (size < required) {
+            return "Every commit waits for " + replicas(required) + ", but " + (size == 0 ? "none" : "only " + size)
+                    + " can acknowledge it.";
+        }
+        return "Every commit waits for " + required + " of " + replicas(size) + describeSyncSet(adoptedGroup)
+                + ", so a failover needs " + adoptedGroup.requiredSeals() + " of them.";
     }
 
     /** The names of the sync replicas, as a suffix; empty if all replicas are. */
