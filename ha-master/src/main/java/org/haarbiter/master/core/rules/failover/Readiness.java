@@ -174,7 +174,9 @@ public record Readiness(
                                     prefix + "are known to have all writes that they acknowledged.",
                                     "Wait until the others have caught up.")
                             : Problem.critical(
-                                    ProblemCode.TOO_FEW_REPLICAS, prefix + "are reachable.", "Bring replicas up."));
+                                    ProblemCode.TOO_FEW_REPLICAS,
+                                    prefix + "are reachable.",
+                                    "Start the other replicas or their agents."));
         }
         List<ReceivedReport> excluded = noCandidateReason == null ? List.of() : excludedByPolicy(snapshot);
         if (noCandidateReason != null) {
