@@ -103,6 +103,28 @@ class HactlTest {
     }
 
     @Test
+    void acceptErrantShowsItsWarningOnce() {
+        Map<String, String> environment = Map.of("HA_MASTERS", arbiter.address());
+        String warning = "They may have changed rows on db-3";
+        arbiter.addGroup("carts", 2);
+        arbiter.server("carts/db-1").serverId = SingleNodeArbiter.WRITER_UUID;
+        arbiter.converge();
+        // Too many for the agent to read, so the command does not wait for that.
+        arbiter.server("carts/db-3").errantGtids = ",4e11fa47-71ca-11e1-9e33-c80aa9429562:1-101";
+
+        HactlResult prompted = hactl(environment, "db-3\n", true, "accept-errant", "carts", "db-3", REASON);
+
+        assertThat(prompted.code()).as(prompted.err()).isZero();
+        assertThat(prompted.err()).contains(warning);
+        assertThat(prompted.out()).contains("without executing anything").doesNotContain(warning);
+
+        arbiter.server("carts/db-3").errantGtids = ",4e11fa47-71ca-11e1-9e33-c80aa9429562:1-202";
+
+        assertThat(hactl("accept-errant", "carts", "db-3", "--yes", REASON).out())
+                .containsOnlyOnce(warning);
+    }
+
+    @Test
     void groupShowPrintsTheJdbcUrl() throws IOException {
         assertThat(hactl("group", "show", "orders").out()).doesNotContain("JDBC");
 

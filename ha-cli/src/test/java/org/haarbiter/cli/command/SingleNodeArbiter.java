@@ -119,13 +119,17 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
     /** A reported change takes effect only after it is reported again following the leader's next response. */
     private static final int QUIET_ROUNDS = 3;
 
-    private static final String GTID_PREFIX = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-";
+    /** The server UUID in the GTIDs of every member. */
+    static final String WRITER_UUID = "3e11fa47-71ca-11e1-9e33-c80aa9429562";
+
+    private static final String GTID_PREFIX = WRITER_UUID + ":1-";
 
     /** A server and its agent. */
     static final class Server {
         final String group;
         final String name;
         HostPort address;
+        String serverId;
         String site = "north";
         ServerState state = ServerState.RUNNING;
         String detail = "";
@@ -139,6 +143,10 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
         boolean appliesGoals = true;
         boolean sendsHeartbeats = true;
         int transactions = 100;
+
+        /** Further GTIDs, after a comma. */
+        String errantGtids = "";
+
         long lagMillis;
         int requiredAcks;
         long sealedEpoch;
@@ -156,6 +164,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
             this.group = group;
             this.name = name;
             this.address = address;
+            this.serverId = "uuid-" + name;
             this.source = source;
             this.writable = source == null;
         }
@@ -188,13 +197,13 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                     respondedSequence,
                     new MemberReport(
                             new MemberReport.Identity(group, name, site, "mysql", ReplicationProtocol.MYSQL, address),
-                            new ServerStatus(state, detail, "boot-1-" + name, "uuid-" + name, "8.4.6", writable),
+                            new ServerStatus(state, detail, "boot-1-" + name, serverId, "8.4.6", writable),
                             new ReplicationStatus(
                                     source,
                                     replicating,
                                     replicating,
-                                    GTID_PREFIX + transactions,
-                                    GTID_PREFIX + transactions,
+                                    GTID_PREFIX + transactions + errantGtids,
+                                    GTID_PREFIX + transactions + errantGtids,
                                     lagMillis,
                                     replicating ? 10 : -1),
                             new MemberReport.Epochs(term, 0, sealedEpoch, fencedEpoch, writableEpoch),

@@ -53,6 +53,16 @@ public abstract class HactlCommand {
 
     /** Sends a command and prints the result; throws if it is rejected. */
     protected final CommandResult submitAndPrint(AdminClient client, AdminCommand command) throws CliException {
+        return submitAndPrint(client, command, "");
+    }
+
+    /**
+     * Like {@link #submitAndPrint(AdminClient, AdminCommand)}, after a prompt.
+     *
+     * @param shownWarning a warning that the prompt has shown, and that the result need not repeat; empty for none
+     */
+    protected final CommandResult submitAndPrint(AdminClient client, AdminCommand command, String shownWarning)
+            throws CliException {
         CommandResponse response = submit(client, command);
         CommandResult result = response.result();
         if (!result.accepted()) {
@@ -61,7 +71,7 @@ public abstract class HactlCommand {
         if (hactl().isMachineOutput()) {
             hactl().print(response.body());
         } else {
-            out().println(result.message());
+            out().println(result.message().replace(shownWarning, "").stripTrailing());
         }
         out().flush();
         return result;

@@ -50,7 +50,10 @@ public final class AcceptErrantCommand extends MutatingCommand {
                 hactl(),
                 (errant.warning() + " The other members will record them without executing them.").strip(),
                 member);
-        send(client, new AdminCommand.AcceptErrant(group, member, errant.gtids(), user(), reason()));
+        submitAndPrint(
+                client,
+                new AdminCommand.AcceptErrant(group, member, errant.gtids(), user(), reason()),
+                confirmation.isGiven() ? "" : errant.warning());
         return ExitCode.OK;
     }
 
