@@ -73,7 +73,7 @@ public final class ChildProcess implements AutoCloseable {
     /** The server process that the launcher started; null until it is found. */
     private @Nullable ProcessHandle launchedServer;
 
-    private boolean closed;
+    private boolean supervisionSuspended;
 
     /**
      * Creates an unsupervised process that isn't started yet.
@@ -140,9 +140,10 @@ public final class ChildProcess implements AutoCloseable {
         }
     }
 
-    private synchronized void supervise() {
+    /** Applies the restart rules once. */
+    synchronized void supervise() {
         Process current = process;
-        if (supervision == null || current == null || closed) {
+        if (supervision == null || current == null || supervisionSuspended) {
             return;
         }
         try {
@@ -157,12 +158,17 @@ public final class ChildProcess implements AutoCloseable {
         }
     }
 
+    /** Ignores the restart code and start requests until the next {@link #start}. */
+    public synchronized void suspendSupervision() {
+        supervisionSuspended = true;
+    }
+
     /** Starts the process unless it is already running. */
     public synchronized void start() throws IOException {
         if (isAlive() || exiting) {
             return;
         }
-        closed = false;
+        supervisionSuspended = false;
         ProcessBuilder builder = new ProcessBuilder(command)
                 .redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
@@ -324,9 +330,7 @@ public final class ChildProcess implements AutoCloseable {
     /** Kills the process and its descendants, and waits for the process to exit. */
     @Override
     public void close() throws IOException {
-        synchronized (this) {
-            closed = true;
-        }
+        suspendSupervision();
         killWithDescendants();
         awaitExit(Duration.ofSeconds(60));
         RUNNING.remove(this);

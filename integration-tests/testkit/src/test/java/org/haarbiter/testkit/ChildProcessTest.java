@@ -1,5 +1,7 @@
 package org.haarbiter.testkit;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,16 +16,42 @@ class ChildProcessTest {
     @Test
     void startRequestForARunningProcessIsDropped(@TempDir Path directory) throws IOException {
         Path request = directory.resolve("request");
-        try (ChildProcess process = new ChildProcess(
-                "sleep",
-                Host.local(),
-                List.of("sleep", "120"),
-                directory.resolve("log"),
-                new ChildProcess.Supervision(16, request))) {
+        try (ChildProcess process = supervised(directory, 16, "sleep", "120")) {
             process.start();
             Files.createFile(request);
             Polling.await("the request is dropped", TIMEOUT).until(() -> Files.notExists(request));
         }
+    }
+
+    @Test
+    void suspendedSupervisionRestartsNothingUntilTheNextStart(@TempDir Path directory) throws IOException {
+        try (ChildProcess process = supervised(directory, 128 + 9, "sleep", "120")) {
+            process.start();
+            process.suspendSupervision();
+            process.kill9();
+            assertStaysDown(process);
+
+            process.start();
+            long pid = process.pid();
+            process.kill9();
+            Polling.await("the restart", TIMEOUT).until(() -> process.pid() != pid);
+        }
+    }
+
+    private static ChildProcess supervised(Path directory, int restartCode, String... command) {
+        return new ChildProcess(
+                command[0],
+                Host.local(),
+                List.of(command),
+                directory.resolve("log"),
+                new ChildProcess.Supervision(restartCode, directory.resolve("request")));
+    }
+
+    private static void assertStaysDown(ChildProcess process) throws IOException {
+        long pid = process.pid();
+        process.awaitExit(TIMEOUT);
+        process.supervise();
+        assertThat(process.pid()).isEqualTo(pid);
     }
 
     @Test

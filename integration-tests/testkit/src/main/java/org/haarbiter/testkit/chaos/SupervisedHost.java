@@ -275,6 +275,8 @@ final class SupervisedHost {
     /** Kills all processes, and discards the unsynced pages. The caller drops the host's packets first. */
     synchronized Closeable powerOff() throws IOException {
         powerCuts++;
+        // ChildProcess would otherwise restart a server that has just exited, on a disk that is off.
+        main.process.suspendSupervision();
         services().forEach(SupervisedHost::killProcess);
         node.signalAll("KILL");
         disks.powerOff(node.name());
