@@ -50,11 +50,15 @@ public final class ChildProcess implements AutoCloseable {
     /**
      * Restart rules that emulate a service manager. The process is checked every 100 ms.
      *
-     * @param restartCode the exit code that triggers a restart
+     * @param restartCode the exit code that triggers a restart; 0 for none
      * @param startRequest a file that triggers a start if it appears while the process is down; the file is then
      * deleted
      */
-    public record Supervision(int restartCode, Path startRequest) {}
+    public record Supervision(int restartCode, Path startRequest) {
+        boolean restartsAfter(int exitCode) {
+            return restartCode != 0 && exitCode == restartCode;
+        }
+    }
 
     private static final long SUPERVISION_NANOS = 100_000_000;
 
@@ -150,7 +154,7 @@ public final class ChildProcess implements AutoCloseable {
             // As with systemctl start, a request for a running process has no effect. If it were kept, it would restart
             // the process after a later kill, without its start hook.
             boolean requested = Files.deleteIfExists(supervision.startRequest());
-            if (!current.isAlive() && (requested || current.exitValue() == supervision.restartCode())) {
+            if (!current.isAlive() && (requested || supervision.restartsAfter(current.exitValue()))) {
                 start();
             }
         } catch (IOException e) {

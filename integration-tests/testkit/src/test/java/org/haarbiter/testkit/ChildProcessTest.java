@@ -38,6 +38,14 @@ class ChildProcessTest {
         }
     }
 
+    @Test
+    void cleanExitCausesNoRestartWithoutARestartCode(@TempDir Path directory) throws IOException {
+        try (ChildProcess process = supervised(directory, 0, "true")) {
+            process.start();
+            assertStaysDown(process);
+        }
+    }
+
     private static ChildProcess supervised(Path directory, int restartCode, String... command) {
         return new ChildProcess(
                 command[0],
