@@ -277,6 +277,17 @@ class VirtualIpIT {
     @Test
     @Order(8)
     void primaryWithoutCarrierOnItsOnlyDataInterfaceIsReplaced() throws Exception {
+        // The agent's request leads to a failover only if each replica has already reported 2 s of silence. After a
+        // late report it leads to a switchover, which is correct too, but does not test that rule.
+        String log = replaceUnpluggedPrimary();
+        for (int i = 0; i < 2 && log.contains("cannot serve clients at the virtual IP"); i++) {
+            log = replaceUnpluggedPrimary();
+        }
+        assertThat(log).containsPattern("the interface of \\S+ has no carrier");
+    }
+
+    /** Returns the log of the switch. */
+    private String replaceUnpluggedPrimary() throws Exception {
         DatabaseServer old = primary();
         writeThroughEachAddress(old);
         // The master still reaches its agent, and no commit waits.
@@ -284,9 +295,11 @@ class VirtualIpIT {
         try (unplugged) {
             awaitMove(old);
         }
-        assertThat(HactlRunner.capture(cluster(), "log", GROUP, "--limit", "1").out())
-                .contains("the interface of " + old.name() + " has no carrier");
+        String log =
+                HactlRunner.capture(cluster(), "log", GROUP, "--limit", "1").out();
         cluster().recover(TIMEOUT);
+        awaitOnlyHolder(primary());
+        return log;
     }
 
     @Test
