@@ -160,7 +160,10 @@ class PackagesIT {
         Files.createDirectories(root.resolve("var/lib/ha-arbiter/agent"));
         Path errant = Files.createDirectories(root.resolve("var/lib/ha-arbiter/agent-orders/errant-transactions"));
         Path settings = Files.writeString(root.resolve("etc/ha-arbiter/ha-master.yaml"), "");
-        root.purge(List.of("ha-arbiter-master", "ha-arbiter-agent", "ha-arbiter-cli", "ha-arbiter-member"));
+        Files.createFile(errant.resolveSibling("epoch"));
+        assertThat(root.purge(List.of("ha-arbiter-master", "ha-arbiter-agent", "ha-arbiter-cli", "ha-arbiter-member")))
+                .containsOnlyOnce("is still adopted")
+                .contains("agent-orders is still adopted");
         assertThat(root.resolve("usr/lib/ha-arbiter")).doesNotExist();
         assertThat(root.resolve("var/lib/ha-arbiter/master")).doesNotExist();
         assertThat(root.resolve("etc/default/ha-arbiter-agent")).doesNotExist();

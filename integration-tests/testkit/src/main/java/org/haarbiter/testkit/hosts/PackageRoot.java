@@ -64,11 +64,15 @@ public final class PackageRoot {
 
     /** Runs a command that must succeed; returns its standard output. */
     public static String runChecked(String... command) throws IOException, InterruptedException {
+        return runToSuccess(command).out();
+    }
+
+    private static CommandOutput runToSuccess(String... command) throws IOException, InterruptedException {
         CommandOutput result = CommandOutput.run(new ProcessBuilder(command));
         assertThat(result.exitCode())
                 .as(String.join(" ", command) + ": " + result.combined())
                 .isZero();
-        return result.out();
+        return result;
     }
 
     /** Installs, or upgrades to, these packages. */
@@ -76,12 +80,12 @@ public final class PackageRoot {
         dpkg("--install", debs.stream().map(Path::toString).toList());
     }
 
-    /** Removes packages together with their settings and state. */
-    public void purge(List<String> names) throws IOException, InterruptedException {
-        dpkg("--purge", names);
+    /** Removes packages together with their settings and state; returns the output, including warnings. */
+    public String purge(List<String> names) throws IOException, InterruptedException {
+        return dpkg("--purge", names).combined();
     }
 
-    private void dpkg(String action, List<String> arguments) throws IOException, InterruptedException {
+    private CommandOutput dpkg(String action, List<String> arguments) throws IOException, InterruptedException {
         List<String> command = new ArrayList<>(List.of(
                 "dpkg",
                 "--root=" + root,
@@ -91,7 +95,7 @@ public final class PackageRoot {
                 "--force-depends",
                 action));
         command.addAll(arguments);
-        runChecked(command.toArray(String[]::new));
+        return runToSuccess(command.toArray(String[]::new));
     }
 
     /** Resolves a path, given without a leading slash, in this root. */
