@@ -223,8 +223,10 @@ variable_of() {
 }
 
 install_mysql() {
-  local prefix=$servers_dir/mysql loader building
-  present mysql_good HA_MYSQLD MySQL "$prefix/bin/mysqld" "$(on_path mysqld || true)" && return
+  local prefix=$servers_dir/mysql loader building cached=
+  # A directory from an older version of this script lacks that wrapper, and is unpacked again.
+  [ ! -x "$prefix/bin/mysqldump" ] || cached=$prefix/bin/mysqld
+  present mysql_good HA_MYSQLD MySQL "$cached" "$(on_path mysqld || true)" && return
   unpack_from_debian MySQL mysql sid mysql-server-core,mysql-client-core
   # The prefix has its own C library, so each program is started through the prefix's own loader. exec keeps the pid.
   # shellcheck disable=SC2016 # the wrapper expands the variables
