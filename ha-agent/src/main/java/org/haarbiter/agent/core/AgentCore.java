@@ -959,7 +959,7 @@ public final class AgentCore {
                         reconciler.requiredAcks(server, probes.fullResponseNanos()),
                         reconciler.waitingMillis(server, probes.fullResponseNanos()),
                         server.ackStatus().waitingCommits(),
-                        reconciler.cancelledUpTo(server, probes.fullResponseNanos()),
+                        reconciler.cancelledCommits(server, probes.fullResponseNanos()),
                         server.ackStatus().unackedUpTo(),
                         server.ackStatus().replicas()),
                 new MemberReport.DataStatus(

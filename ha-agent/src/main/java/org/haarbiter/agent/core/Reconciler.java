@@ -19,6 +19,7 @@ import org.haarbiter.common.model.goal.PreparationTask.Action;
 import org.haarbiter.common.model.goal.RoleGoal;
 import org.haarbiter.common.model.goal.TargetRole;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.report.CancelledCommits;
 import org.haarbiter.common.model.report.DataValidity;
 import org.jspecify.annotations.Nullable;
 
@@ -173,7 +174,7 @@ final class Reconciler {
      * The cancelled commits to report. A promotion gives up those that the server lacks, but an earlier response still
      * has them. The leader would require them of every later primary.
      */
-    String cancelledUpTo(Observation server, long fullResponseNanos) {
+    CancelledCommits cancelledCommits(Observation server, long fullResponseNanos) {
         String cancelled = server.ackStatus().cancelledUpTo();
         boolean outdated =
                 cancelled.equals(cancelledAtPromotion) && mayBePromoted && fullResponseNanos <= promotedNanos;
@@ -182,8 +183,8 @@ final class Reconciler {
                                 .protocol()
                                 .parse(server.applied())
                                 .covers(capabilities.protocol().parse(cancelled))
-                ? ""
-                : cancelled;
+                ? CancelledCommits.NONE
+                : server.ackStatus().cancelled();
     }
 
     /**

@@ -249,6 +249,9 @@ public final class AgentLoop implements AutoCloseable {
                     Duration.ofNanos(core.leaderContactNanos(timing.heartbeatIntervalMillis(), ticker.nanos())));
             Goal goal = core.goal();
             latestGoal = goal;
+            if (goal != null && goal.role() == TargetRole.PRIMARY) {
+                engine.markPrimary(goal.epoch());
+            }
             engine.inspectErrantTransactions(goal == null ? "" : goal.errant().inspect());
             if (isManaged()) {
                 engine.markAdopted();

@@ -25,6 +25,7 @@ import org.haarbiter.common.model.goal.RoleGoal;
 import org.haarbiter.common.model.goal.TargetRole;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.AckStatus;
+import org.haarbiter.common.model.report.CancelledCommits;
 import org.haarbiter.common.model.report.CheckResults;
 import org.haarbiter.common.model.report.ConfigSnapshot;
 import org.haarbiter.common.model.report.ReplicaConnections;
@@ -184,7 +185,7 @@ final class AgentWarmup {
                                 source == null ? 1 : 0,
                                 0,
                                 "",
-                                "",
+                                CancelledCommits.NONE,
                                 "",
                                 ReplicaConnections.of(2, List.of(replica, replica))),
                         true,

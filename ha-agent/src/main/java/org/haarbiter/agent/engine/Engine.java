@@ -73,6 +73,12 @@ public interface Engine extends AutoCloseable {
     default void markReleased() {}
 
     /**
+     * Notifies the engine that the member is to be the primary of this epoch, before any promotion in that epoch.
+     * Thread-safe; does not block.
+     */
+    default void markPrimary(long epoch) {}
+
+    /**
      * Notifies the engine that a leader has confirmed this primary, and so receives what the probes find. Thread-safe;
      * does not block.
      *

@@ -6,6 +6,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.report.AckStatus;
+import org.haarbiter.common.model.report.CancelledCommits;
 import org.haarbiter.common.model.report.CheckResults;
 import org.haarbiter.common.model.report.ClusterNode;
 import org.haarbiter.common.model.report.DataValidity;
@@ -242,11 +243,11 @@ public record Observation(
         return copyWith(ackStatus, all, priority == 0 ? 0 : LAST_PRIORITY, checks.withRejectsReads(true));
     }
 
-    /** Returns a copy with the given {@link AckStatus#cancelledUpTo}. */
-    public Observation withCancelledUpTo(String position) {
-        return position.equals(ackStatus.cancelledUpTo())
+    /** Returns a copy with the given {@link AckStatus#cancelled}. */
+    public Observation withCancelled(CancelledCommits commits) {
+        return commits.equals(ackStatus.cancelled())
                 ? this
-                : copyWith(ackStatus.withCancelledUpTo(position), problems, priority, checks);
+                : copyWith(ackStatus.withCancelled(commits), problems, priority, checks);
     }
 
     /** Returns a copy with {@link #commitsStuck} set. */

@@ -9,6 +9,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.report.AckStatus;
+import org.haarbiter.common.model.report.CancelledCommits;
 import org.haarbiter.common.model.report.CheckResults;
 import org.haarbiter.common.model.report.ClusterNode;
 import org.haarbiter.common.model.report.DataValidity;
@@ -153,7 +154,13 @@ final class ScenarioServer {
                         lagMillis,
                         receiving ? 0 : -1),
                 new AckStatus(
-                        syncReplicas, requiredAcks, waitingMillis, "", cancelledUpTo, "", ReplicaConnections.UNKNOWN),
+                        syncReplicas,
+                        requiredAcks,
+                        waitingMillis,
+                        "",
+                        new CancelledCommits(cancelledUpTo, 0),
+                        "",
+                        ReplicaConnections.UNKNOWN),
                 sendsAcks,
                 unsafeSettings ? List.of(Problem.warning(ProblemCode.UNSAFE_SERVER_SETTING, "Unsafe.", "")) : List.of(),
                 new ObservedData(

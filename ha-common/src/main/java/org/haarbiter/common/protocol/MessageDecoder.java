@@ -31,6 +31,7 @@ import org.haarbiter.common.model.position.MysqlGtidSet;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.AckStatus;
 import org.haarbiter.common.model.report.AgentStatus;
+import org.haarbiter.common.model.report.CancelledCommits;
 import org.haarbiter.common.model.report.CheckResults;
 import org.haarbiter.common.model.report.ClusterNode;
 import org.haarbiter.common.model.report.ConfigSnapshot;
@@ -209,7 +210,9 @@ public final class MessageDecoder {
                         (int) nonNegativeOrUnknown("report.required_acks", message.getRequiredAcks()),
                         nonNegativeOrUnknown("report.waiting_millis", message.getWaitingMillis()),
                         gtidSet("report.waiting_commits", kind, message.getWaitingCommits()),
-                        gtidSet("report.cancelled_up_to", kind, message.getCancelledUpTo()),
+                        new CancelledCommits(
+                                gtidSet("report.cancelled_up_to", kind, message.getCancelledUpTo()),
+                                nonNegative("report.cancelled_epoch", message.getCancelledEpoch())),
                         gtidSet("report.unacked_up_to", kind, message.getUnackedUpTo()),
                         message.hasReplicas() ? replicas(message.getReplicas()) : ReplicaConnections.UNKNOWN),
                 new MemberReport.DataStatus(

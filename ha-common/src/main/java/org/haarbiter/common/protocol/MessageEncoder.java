@@ -274,6 +274,7 @@ public final class MessageEncoder {
                 .setWaitingMillis(report.waitingMillis())
                 .setWaitingCommits(report.ackStatus().waitingCommits())
                 .setCancelledUpTo(report.ackStatus().cancelledUpTo())
+                .setCancelledEpoch(report.ackStatus().cancelled().epoch())
                 .setUnackedUpTo(report.ackStatus().unackedUpTo())
                 .setHistoryComplete(report.data().historyComplete())
                 .setPriority(report.priority())

@@ -18,6 +18,7 @@ import org.haarbiter.common.model.goal.HeartbeatResponse;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.AckStatus;
 import org.haarbiter.common.model.report.AgentStatus;
+import org.haarbiter.common.model.report.CancelledCommits;
 import org.haarbiter.common.model.report.CheckResults;
 import org.haarbiter.common.model.report.Heartbeat;
 import org.haarbiter.common.model.report.MemberReport;
@@ -74,7 +75,7 @@ class MessageCodecTest {
                         0,
                         -1,
                         "",
-                        "",
+                        CancelledCommits.NONE,
                         "",
                         ReplicaConnections.of(
                                 1,

@@ -16,6 +16,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.AckStatus;
 import org.haarbiter.common.model.report.AgentStatus;
+import org.haarbiter.common.model.report.CancelledCommits;
 import org.haarbiter.common.model.report.CheckResults;
 import org.haarbiter.common.model.report.ConfigSnapshot;
 import org.haarbiter.common.model.report.Heartbeat;
@@ -233,7 +234,7 @@ public final class Warmup {
                             Math.min(1, kind.maxRequiredAcks()),
                             0,
                             "",
-                            "",
+                            CancelledCommits.NONE,
                             "",
                             ReplicaConnections.of(2, List.of(connection(2), connection(3)))),
                     MemberReport.DataStatus.COMPLETE,

@@ -19,6 +19,7 @@ import org.haarbiter.common.model.goal.RoleGoal;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.AckStatus;
 import org.haarbiter.common.model.report.AgentStatus;
+import org.haarbiter.common.model.report.CancelledCommits;
 import org.haarbiter.common.model.report.CheckResults;
 import org.haarbiter.common.model.report.ClusterNode;
 import org.haarbiter.common.model.report.ConfigSnapshot;
@@ -116,6 +117,8 @@ final class ScenarioAgent {
     private StateCause cause = StateCause.OTHER;
     private String waitingCommits = "";
     private String cancelledUpTo = "";
+    private long cancelledEpoch;
+    private long primaryEpoch;
     private String unackedUpTo = "";
     private boolean historyComplete = true;
     private int priority = 100;
@@ -334,7 +337,10 @@ final class ScenarioAgent {
                 requiredAcks = value.equals("unknown") ? -1 : line.number(value, "a count, or unknown");
             case "commit-wait" -> waitingMillis = line.millis(value, "a commit wait");
             case "waiting" -> waitingCommits = value.equals("none") ? "" : value;
-            case "cancelled" -> cancelledUpTo = value.equals("none") ? "" : value;
+            case "cancelled" -> {
+                cancelledUpTo = value.equals("none") ? "" : value;
+                cancelledEpoch = primaryEpoch;
+            }
             case "unacked" -> unackedUpTo = value.equals("none") ? "" : value;
             case "history-complete" -> historyComplete = line.yesOrNo(value, setting);
             case "watchdog" ->
@@ -452,6 +458,7 @@ final class ScenarioAgent {
             case OBSERVE -> {}
             case PRIMARY -> {
                 writableEpoch = goal.epoch();
+                primaryEpoch = goal.epoch();
                 writable = true;
                 sealedEpoch = 0;
                 fencedEpoch = 0;
@@ -583,7 +590,7 @@ final class ScenarioAgent {
                                 requiredAcks,
                                 waitingMillis,
                                 GtidShorthand.expand(waitingCommits),
-                                GtidShorthand.expand(cancelledUpTo),
+                                new CancelledCommits(GtidShorthand.expand(cancelledUpTo), cancelledEpoch),
                                 GtidShorthand.expand(unackedUpTo),
                                 connections == null
                                         ? ReplicaConnections.UNKNOWN

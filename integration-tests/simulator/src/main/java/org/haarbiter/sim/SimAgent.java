@@ -332,6 +332,9 @@ final class SimAgent extends SimAgentProcess {
             if (server.followEpoch > 0 && goal.role() == TargetRole.REPLICA && server.follows(goal.source())) {
                 server.followEpoch = goal.epoch();
             }
+            if (goal.role() == TargetRole.PRIMARY) {
+                server.markPrimary(goal.epoch());
+            }
             server.inspected = goal.errant().inspect();
             world.invariants.onGoalAccepted(server, goal);
             String description = goal.role() + " epoch " + goal.epoch()

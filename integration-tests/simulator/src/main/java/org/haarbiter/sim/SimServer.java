@@ -29,6 +29,7 @@ import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationOffset;
 import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.AckStatus;
+import org.haarbiter.common.model.report.CancelledCommits;
 import org.haarbiter.common.model.report.CheckResults;
 import org.haarbiter.common.model.report.ConfigSnapshot;
 import org.haarbiter.common.model.report.ConnectivityFailure;
@@ -142,7 +143,10 @@ final class SimServer extends SimProcess {
     private long committedAt;
 
     /** The agent's durable record of the commits that succeeded without an ack. */
-    private String cancelledUpTo = "";
+    private CancelledCommits cancelled = CancelledCommits.NONE;
+
+    /** See {@link org.haarbiter.agent.engine.Engine#markPrimary}; 0 until the current agent has had such a goal. */
+    private long primaryEpoch;
 
     /** True from a primary's shutdown until its next probe, whose position then replaces that record. */
     private boolean cancelledIncomplete;
@@ -749,7 +753,9 @@ final class SimServer extends SimProcess {
             }
             commit(false, false);
         }
-        cancelledUpTo = stalled ? appliedText() : cancelledUpTo;
+        if (stalled || guarded) {
+            cancelled = new CancelledCommits(stalled ? appliedText() : cancelled.upTo(), primaryEpoch);
+        }
         cancelledIncomplete |= guarded;
         boundaryOutdated |= guarded;
         exit("shut down", closingNanos);
@@ -1363,7 +1369,7 @@ final class SimServer extends SimProcess {
             return;
         }
         group.world.eventQueue.log("a client cancels a commit on " + name);
-        cancelledUpTo = mariadbGtids();
+        cancelled = new CancelledCommits(mariadbGtids(), primaryEpoch);
         pendingCommits.peek().transactions().forEach(t -> group.world.invariants.onCancelled(this, t));
         commit(false, false);
         recordUnackedBoundary();
@@ -1372,7 +1378,7 @@ final class SimServer extends SimProcess {
 
     boolean hasCancelledCommitsMissingFrom(SimServer other) {
         return firstMissingFrom(other) != 0
-                && !group.kind.parse(other.appliedText()).covers(group.kind.parse(cancelledUpTo));
+                && !group.kind.parse(other.appliedText()).covers(group.kind.parse(cancelled.upTo()));
     }
 
     private void recordUnackedBoundary() {
@@ -1423,7 +1429,7 @@ final class SimServer extends SimProcess {
                 startCommit(1);
             } else if (group.kind.parse(replicated).covers(group.kind.parse(mariadbGtids()))) {
                 group.world.count("commits-released");
-                cancelledUpTo = mariadbGtids();
+                cancelled = new CancelledCommits(mariadbGtids(), primaryEpoch);
                 commit(true, clientsConnected);
                 recordUnackedBoundary();
                 commitAcknowledged();
@@ -1672,8 +1678,8 @@ final class SimServer extends SimProcess {
             lastStored = log.isEmpty() ? 0 : log.get(log.size() - 1);
             brokenApplier = false;
         }
-        if (!group.kind.parse(appliedText()).covers(group.kind.parse(cancelledUpTo))) {
-            cancelledUpTo = "";
+        if (!group.kind.parse(appliedText()).covers(group.kind.parse(cancelled.upTo()))) {
+            cancelled = CancelledCommits.NONE;
         }
         if (unackedBoundary != null
                 && !group.kind.parse(appliedText()).covers(group.kind.parse(unackedBoundary.position()))) {
@@ -1725,11 +1731,16 @@ final class SimServer extends SimProcess {
         callback.complete(null);
     }
 
+    void markPrimary(long epoch) {
+        primaryEpoch = epoch;
+    }
+
     /**
      * Models an agent restart. The transactions that a MariaDB server received before its own restart are visible only
      * until it replicates again, so after that a new agent cannot tell what the server lost.
      */
     void onAgentStarted() {
+        primaryEpoch = 0;
         if (group.kind == ReplicationProtocol.MARIADB && replicatedSinceStart) {
             lostMillis = -1;
         }
@@ -1756,7 +1767,7 @@ final class SimServer extends SimProcess {
         ReplicationThreads kept = request.keepStopped().intersect(stoppedThreads());
         keepStopped(kept);
         replicatedSinceStart = true;
-        cancelledUpTo = "";
+        cancelled = CancelledCommits.NONE;
         unackedBoundary = null;
         writable = false;
         disconnectClients();
@@ -1938,7 +1949,7 @@ final class SimServer extends SimProcess {
         ServerStatus status = new ServerStatus(state, "", instance(), serverId, "1", writable);
         if (cancelledIncomplete) {
             cancelledIncomplete = false;
-            cancelledUpTo = appliedText();
+            cancelled = new CancelledCommits(appliedText(), cancelled.epoch());
         }
         if (unsupportedVersion) {
             lastRunning = Observation.ofUnsupportedVersion(status, "Its version is too new.");
@@ -1963,7 +1974,7 @@ final class SimServer extends SimProcess {
                         effectiveRequiredAcks(),
                         waitingMillis(),
                         waitingCommitsText(),
-                        cancelledUpTo,
+                        cancelled,
                         probeUnackedCommits(),
                         replicaConnections()),
                 semiSync && !acksLimited,
@@ -2019,7 +2030,7 @@ final class SimServer extends SimProcess {
         ServerState state = !isUp() ? ServerState.DEAD : starting ? ServerState.STARTING : ServerState.HUNG;
         Observation last = lastRunning;
         if (last != null && !isUp() && closedNanos > 0) {
-            Observation stopping = last.withCancelledUpTo(cancelledUpTo);
+            Observation stopping = last.withCancelled(cancelled);
             return eventQueue.now() < closedNanos
                     ? stopping.withState(ServerState.STOPPING, "connection refused", -1)
                     : stopping.withState(ServerState.DEAD, "it is shutting down", -1)

@@ -1481,8 +1481,13 @@ final class MutantCatalog {
             scenarioMutant(
                     "a lost candidate brings back cancelled commits that its selection gave up",
                     master("rules/acks/UnreplicatedCommitsRule"),
-                    "|| predatesSelection(primary, group)",
+                    "|| commits.predate(group.primaryTerm().selectionEpoch())",
                     ""),
+            scenarioMutant(
+                    "a selection gives up the cancelled commits of its own epoch",
+                    master("rules/acks/UnreplicatedCommitsRule"),
+                    "commits.predate(group.primaryTerm().selectionEpoch())",
+                    "commits.predate(group.primaryTerm().selectionEpoch() + 1)"),
             scenarioMutant(
                     "a mark from before its selection makes a Redis primary count as restored",
                     master("observed/HighWaterMarks"),

@@ -286,6 +286,11 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
     }
 
     @Override
+    public final void markPrimary(long epoch) {
+        statusReader().cancelledCommits().markPrimary(epoch);
+    }
+
+    @Override
     public final void markLeaderContact(Duration validity) {
         stallResolver.markLeaderContact(validity);
     }
@@ -385,7 +390,7 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
         observation = afterProbe(observation);
         // A shutdown changes that record without a response, and so does the first probe after it.
         return rebuilds.withRebuildProblem(
-                observation.withCancelledUpTo(statusReader().cancelledUpTo()));
+                observation.withCancelled(statusReader().cancelledCommits().recorded()));
     }
 
     /** Called on the probe thread after every probe, even if the server is down. Returns what to report. */

@@ -441,7 +441,7 @@ public final class SqlObserver implements AutoCloseable {
                         status == null ? -1 : status.semiSync().requiredAcks(),
                         waitingMillis,
                         probe.waitingCommits(),
-                        reader.get().cancelledUpTo(),
+                        reader.get().cancelledCommits().recorded(),
                         reader.get().unackedUpTo(),
                         status == null ? ReplicaConnections.UNKNOWN : replicaReader.last()),
                 status != null && (acksExpected ? status.semiSync().replicaEnabled() : status.maySendAcks()),

@@ -4,6 +4,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.SelectedRow;
+import org.haarbiter.agent.engine.mysql.replication.CancelledCommitTracker;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.process.ServerProcess;
@@ -52,8 +53,8 @@ public interface StatusReader {
         return probe.serverId();
     }
 
-    /** See {@link org.haarbiter.common.model.report.AckStatus#cancelledUpTo}. */
-    String cancelledUpTo();
+    /** The record of the commits that have succeeded without their acks. */
+    CancelledCommitTracker cancelledCommits();
 
     /** See {@link org.haarbiter.common.model.report.AckStatus#unackedUpTo}. */
     default String unackedUpTo() {

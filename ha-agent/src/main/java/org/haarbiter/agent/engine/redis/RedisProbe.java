@@ -15,6 +15,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerVersion;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.report.AckStatus;
+import org.haarbiter.common.model.report.CancelledCommits;
 import org.haarbiter.common.model.report.CheckResults;
 import org.haarbiter.common.model.report.DataContents;
 import org.haarbiter.common.model.report.DataValidity;
@@ -246,7 +247,7 @@ final class RedisProbe extends RedisServerProbe {
                         config == null ? 0 : config.requiredAcks(),
                         0,
                         "",
-                        "",
+                        CancelledCommits.NONE,
                         "",
                         info.replicas(maxLagSeconds)),
                 sendsAcks,

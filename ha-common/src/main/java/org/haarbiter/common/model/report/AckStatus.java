@@ -13,9 +13,7 @@ import org.haarbiter.common.model.position.ReplicationProtocol;
  * @param waitingCommits the server's own commits that have begun but are not in its position yet, as a GTID set.
  *     Replicas may already have received and acknowledged them. Empty for MariaDB, whose position includes such
  *     commits, and for engines whose commits do not wait
- * @param cancelledUpTo a position that contains every commit that the server has completed without the required acks,
- *     as MariaDB does when a client cancels one, and both SQL engines may in a shutdown; empty if there is none. It is
- *     reported until the server is a replica
+ * @param cancelled the commits that the server has completed without the required acks
  * @param unackedUpTo for a MariaDB primary that has required acks, a position that contains every commit that it has
  *     completed without one; empty if unknown. It may include commits that were still waiting. After a restart it is
  *     reported only if the server has all the others, so no client saw the part succeed that the server now lacks
@@ -26,7 +24,7 @@ public record AckStatus(
         int requiredAcks,
         long waitingMillis,
         String waitingCommits,
-        String cancelledUpTo,
+        CancelledCommits cancelled,
         String unackedUpTo,
         ReplicaConnections replicas) {
     /** Nothing is known. */
@@ -34,7 +32,7 @@ public record AckStatus(
 
     /** Creates a value whose connections are unknown. */
     public AckStatus(int syncReplicas, int requiredAcks, long waitingMillis) {
-        this(syncReplicas, requiredAcks, waitingMillis, "", "", "", ReplicaConnections.UNKNOWN);
+        this(syncReplicas, requiredAcks, waitingMillis, "", CancelledCommits.NONE, "", ReplicaConnections.UNKNOWN);
     }
 
     /** True if commits are known to wait for fewer acks than this. */
@@ -42,17 +40,21 @@ public record AckStatus(
         return requiredAcks >= 0 && requiredAcks < acks;
     }
 
-    /** A copy with this {@link #cancelledUpTo}. */
-    public AckStatus withCancelledUpTo(String position) {
-        return new AckStatus(
-                syncReplicas, requiredAcks, waitingMillis, waitingCommits, position, unackedUpTo, replicas);
+    /** See {@link CancelledCommits#upTo}. */
+    public String cancelledUpTo() {
+        return cancelled.upTo();
+    }
+
+    /** A copy with these cancelled commits. */
+    public AckStatus withCancelled(CancelledCommits commits) {
+        return new AckStatus(syncReplicas, requiredAcks, waitingMillis, waitingCommits, commits, unackedUpTo, replicas);
     }
 
     /** A copy with these waiting commits. */
     public AckStatus withWaiting(long millis, String commits) {
         return millis == waitingMillis && commits.equals(waitingCommits)
                 ? this
-                : new AckStatus(syncReplicas, requiredAcks, millis, commits, cancelledUpTo, unackedUpTo, replicas);
+                : new AckStatus(syncReplicas, requiredAcks, millis, commits, cancelled, unackedUpTo, replicas);
     }
 
     /** True if too few replicas are attached to a primary that cannot wait for them, such as Redis (NOREPLICAS). */

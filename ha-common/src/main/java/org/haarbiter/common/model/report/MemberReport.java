@@ -257,7 +257,7 @@ public record MemberReport(
                 && syncReplicas() == other.syncReplicas()
                 && requiredAcks() == other.requiredAcks()
                 && waitingMillis() / 1_000 == other.waitingMillis() / 1_000
-                && ackStatus.cancelledUpTo().equals(other.ackStatus.cancelledUpTo())
+                && ackStatus.cancelled().equals(other.ackStatus.cancelled())
                 && ackStatus.unackedUpTo().equals(other.ackStatus.unackedUpTo())
                 && ackStatus.replicas().equals(other.ackStatus.replicas())
                 && Objects.equals(data, other.data)

@@ -78,6 +78,8 @@ public record Group(
      *     {@link Phase.Draining} the member that is being replaced
      * @param primaryInstance the server process that may become writable at this epoch; a server that was restarted
      *     since stays fenced
+     * @param selectionEpoch the epoch at which that process was selected in place of another; 0 if it was adopted. The
+     *     member has accepted no write between that selection and its first goal as the primary
      * @param requiredAcks a lower bound on the acks that each commit of the primary has waited for; 0 if unknown. The
      *     lossless proof relies on this number
      * @param minPosition the position that every candidate of a lossless group must have: the last candidate's position
@@ -98,6 +100,7 @@ public record Group(
     public record PrimaryTerm(
             String primary,
             String primaryInstance,
+            long selectionEpoch,
             int requiredAcks,
             String minPosition,
             SelectionLineage lineage,
@@ -569,6 +572,9 @@ public record Group(
                 // The new minimum position has the old primary's acknowledged writes, or their loss was accepted.
                 builder.unmanagedAcks = "";
                 builder.restartId = 0;
+            }
+            if (!newPrimary.equals(primary()) || !instance.equals(primaryInstance())) {
+                builder.selectionEpoch = epoch;
             }
             builder.primary = newPrimary;
             // Promotion ends the member's downtime.

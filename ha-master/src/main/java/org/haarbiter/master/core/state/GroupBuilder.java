@@ -28,6 +28,7 @@ final class GroupBuilder {
     SortedMap<String, Member> members;
     SortedSet<String> peers;
     String unmanagedAcks;
+    long selectionEpoch;
     long configEpoch;
     long restartId;
 
@@ -64,6 +65,7 @@ final class GroupBuilder {
         this.members = original.members();
         this.peers = original.primaryTerm().peers();
         this.unmanagedAcks = original.primaryTerm().unmanagedAcks();
+        this.selectionEpoch = original.primaryTerm().selectionEpoch();
         this.configEpoch = original.primaryTerm().configEpoch();
         this.restartId = original.primaryTerm().restartId();
         this.pause = original.maintenance().pause();
@@ -93,6 +95,7 @@ final class GroupBuilder {
                 new Group.PrimaryTerm(
                         primary,
                         primaryInstance,
+                        selectionEpoch,
                         requiredAcks,
                         minPosition,
                         lineage,

@@ -146,6 +146,7 @@ public final class MemberEntries {
                     new Group.PrimaryTerm(
                             initial.primary(),
                             initial.instance(),
+                            0,
                             initial.requiredAcks(),
                             initial.minPosition(),
                             SelectionLineage.NONE,

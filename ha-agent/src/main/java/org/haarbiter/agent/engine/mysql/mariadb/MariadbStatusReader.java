@@ -14,6 +14,7 @@ import org.haarbiter.agent.engine.mysql.client.SelectedRow;
 import org.haarbiter.agent.engine.mysql.prepare.UnloggedGtids;
 import org.haarbiter.agent.engine.mysql.rebuild.BackupServer;
 import org.haarbiter.agent.engine.mysql.relaylog.RelayLogSettings;
+import org.haarbiter.agent.engine.mysql.replication.CancelledCommitTracker;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.engine.mysql.workarounds.SemiSyncDriftDetector;
@@ -238,8 +239,8 @@ final class MariadbStatusReader implements StatusReader {
     }
 
     @Override
-    public String cancelledUpTo() {
-        return waitingCommits.cancelledUpTo();
+    public CancelledCommitTracker cancelledCommits() {
+        return waitingCommits.cancelledCommits();
     }
 
     @Override

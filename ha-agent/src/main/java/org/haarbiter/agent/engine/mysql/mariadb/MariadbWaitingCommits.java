@@ -133,9 +133,9 @@ final class MariadbWaitingCommits implements ShutdownGuard.WaitingCommits {
         return offline;
     }
 
-    /** See {@link StatusReader#cancelledUpTo}. */
-    String cancelledUpTo() {
-        return cancelledCommits.position();
+    /** See {@link StatusReader#cancelledCommits}. */
+    CancelledCommitTracker cancelledCommits() {
+        return cancelledCommits;
     }
 
     UnackedCommitTracker unackedCommits() {

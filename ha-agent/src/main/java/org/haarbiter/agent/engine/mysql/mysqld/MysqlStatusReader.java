@@ -69,13 +69,9 @@ final class MysqlStatusReader implements StatusReader {
                 parts.local().settings().rebuild().stateDirectory(), ReplicationProtocol.MYSQL);
     }
 
-    CancelledCommitTracker cancelledCommits() {
-        return cancelledCommits;
-    }
-
     @Override
-    public String cancelledUpTo() {
-        return cancelledCommits.position();
+    public CancelledCommitTracker cancelledCommits() {
+        return cancelledCommits;
     }
 
     @Override

@@ -8,6 +8,7 @@ import java.util.function.Supplier;
 import org.haarbiter.agent.engine.disk.StateFile;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.report.CancelledCommits;
 import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -26,13 +27,17 @@ public final class CancelledCommitTracker {
     private static final String INCOMPLETE_CAUSE = "the primary was shut down, or the record is unreadable";
 
     private final StateFile file;
-    private volatile String position = "";
+    private volatile CancelledCommits recorded = CancelledCommits.NONE;
+
+    /** See {@link CancelledCommits#epoch}. */
+    private volatile long primaryEpoch;
+
     private long lastCount = UNKNOWN;
 
     /** True if the position is unreadable, or may lack a shutdown's commits. The server's next position replaces it. */
     private boolean incomplete;
 
-    /** True while {@link #position} exists only in memory. */
+    /** True while {@link #recorded} exists only in memory. */
     private volatile boolean unwritten;
 
     /** True once the agent itself completes commits, whose clients it has disconnected first. */
@@ -44,7 +49,8 @@ public final class CancelledCommitTracker {
         try {
             StateFile.Values values = file.read();
             if (values != null) {
-                position = protocol.parse(values.text("position")).toString();
+                recorded = new CancelledCommits(
+                        protocol.parse(values.text("position")).toString(), values.number("epoch"));
                 incomplete = values.byName().containsKey("incomplete");
             }
         } catch (IOException | IllegalArgumentException e) {
@@ -53,8 +59,13 @@ public final class CancelledCommitTracker {
         }
     }
 
-    public String position() {
-        return position;
+    public CancelledCommits recorded() {
+        return recorded;
+    }
+
+    /** See {@link org.haarbiter.agent.engine.Engine#markPrimary}. */
+    public void markPrimary(long epoch) {
+        primaryEpoch = epoch;
     }
 
     /**
@@ -69,11 +80,11 @@ public final class CancelledCommitTracker {
         // A primary may have counted them while no agent ran. FLUSH STATUS resets the counter.
         boolean cancelled = count > 0 && (lastCount == UNKNOWN ? writable : count != lastCount);
         lastCount = count;
-        boolean record = incomplete || (cancelled && waits && !fenced);
-        if (record) {
-            record(logged.get(), incomplete ? INCOMPLETE_CAUSE : "a waiting session was killed");
+        if (cancelled && waits && !fenced) {
+            record(logged.get(), primaryEpoch, "a waiting session was killed");
+            return true;
         }
-        return record;
+        return update(logged);
     }
 
     /**
@@ -83,25 +94,28 @@ public final class CancelledCommitTracker {
      * @param stalled a position with the commits that were seen to be stalled; null if there were none
      */
     public synchronized void onShutdown(@Nullable Position stalled) {
+        recorded = new CancelledCommits(stalled == null ? recorded.upTo() : stalled.toString(), primaryEpoch);
         if (stalled != null) {
-            position = stalled.toString();
-            LOG.warn("commits up to {} may succeed without an ack, because the server is shutting down", position);
+            LOG.warn("commits up to {} may succeed without an ack, because the server is shutting down", stalled);
         }
         incomplete = true;
         store();
     }
 
     /** As {@link #update}, for a server that has no counter. */
-    public synchronized void update(Supplier<Position> logged) {
-        if (incomplete) {
-            record(logged.get(), INCOMPLETE_CAUSE);
+    public synchronized boolean update(Supplier<Position> logged) {
+        if (!incomplete) {
+            return false;
         }
+        // The commits belong to the epoch of the shutdown, although only the next process shows them.
+        record(logged.get(), recorded.epoch(), INCOMPLETE_CAUSE);
+        return true;
     }
 
-    private void record(Position logged, String cause) {
+    private void record(Position logged, long epoch, String cause) {
         incomplete = false;
-        position = logged.toString();
-        LOG.warn("commits up to {} may have succeeded without an ack, because {}", position, cause);
+        recorded = new CancelledCommits(logged.toString(), epoch);
+        LOG.warn("commits up to {} may have succeeded without an ack, because {}", logged, cause);
         store();
     }
 
@@ -134,7 +148,10 @@ public final class CancelledCommitTracker {
     }
 
     private void write() throws IOException {
-        file.write(incomplete ? Map.of("position", position, "incomplete", true) : Map.of("position", position));
+        file.write(
+                incomplete
+                        ? Map.of("position", recorded.upTo(), "epoch", recorded.epoch(), "incomplete", true)
+                        : Map.of("position", recorded.upTo(), "epoch", recorded.epoch()));
         unwritten = false;
     }
 
@@ -158,7 +175,7 @@ public final class CancelledCommitTracker {
      */
     public synchronized void onPromoted(Predicate<String> hasApplied) {
         fenced = false;
-        if (!position.isEmpty() && !hasApplied.test(position)) {
+        if (!recorded.upTo().isEmpty() && !hasApplied.test(recorded.upTo())) {
             clear();
         }
     }
@@ -166,8 +183,8 @@ public final class CancelledCommitTracker {
     /** Forgets the cancelled commits, because the server has become a replica of a primary that has all its data. */
     public synchronized void clear() {
         unwritten = false;
-        if (!position.isEmpty() || incomplete) {
-            position = "";
+        if (!recorded.upTo().isEmpty() || incomplete) {
+            recorded = CancelledCommits.NONE;
             incomplete = false;
             try {
                 file.delete();

@@ -57,8 +57,9 @@ public final class SqlStateSamples {
                         Growth.KEYS,
                         directory -> new CancelledCommitTracker(directory, ReplicationProtocol.MARIADB)
                                 .update(1, () -> MariadbGtidSet.parse("0-11-500"), true, true),
-                        directory -> assertThat(
-                                        new CancelledCommitTracker(directory, ReplicationProtocol.MARIADB).position())
+                        directory -> assertThat(new CancelledCommitTracker(directory, ReplicationProtocol.MARIADB)
+                                        .recorded()
+                                        .upTo())
                                 .isEqualTo("0-11-500")),
                 new StateSample(
                         "unacked-commits",

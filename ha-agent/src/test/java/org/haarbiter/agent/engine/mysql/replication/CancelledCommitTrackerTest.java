@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.haarbiter.common.model.position.MariadbGtidSet;
 import org.haarbiter.common.model.position.ReplicationProtocol;
+import org.haarbiter.common.model.report.CancelledCommits;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -19,9 +20,11 @@ class CancelledCommitTrackerTest {
     @Test
     void recordCountsAtOnceAndIsWrittenWhenTheDiskAllowsIt() throws IOException {
         CancelledCommitTracker tracker = cancelWhileUnwritable();
-        assertThat(tracker.position()).isEqualTo(LOGGED);
+        assertThat(tracker.recorded().upTo()).isEqualTo(LOGGED);
         tracker.retryWrite();
-        assertThat(new CancelledCommitTracker(directory(), ReplicationProtocol.MARIADB).position())
+        assertThat(new CancelledCommitTracker(directory(), ReplicationProtocol.MARIADB)
+                        .recorded()
+                        .upTo())
                 .isEqualTo(LOGGED);
     }
 
@@ -38,7 +41,21 @@ class CancelledCommitTrackerTest {
         Files.writeString(parent.resolve("cancelled-commits"), "position=0-1-1");
         CancelledCommitTracker tracker = new CancelledCommitTracker(parent, ReplicationProtocol.MARIADB);
         tracker.update(0, () -> MariadbGtidSet.parse(LOGGED), true, false);
-        assertThat(tracker.position()).isEqualTo(LOGGED);
+        assertThat(tracker.recorded().upTo()).isEqualTo(LOGGED);
+    }
+
+    @Test
+    void shutdownKeepsItsEpochAndLaterCancellationReplacesIt() {
+        CancelledCommitTracker before = new CancelledCommitTracker(parent, ReplicationProtocol.MARIADB);
+        before.markPrimary(3);
+        before.onShutdown(null);
+
+        CancelledCommitTracker tracker = new CancelledCommitTracker(parent, ReplicationProtocol.MARIADB);
+        tracker.markPrimary(4);
+        tracker.update(0, () -> MariadbGtidSet.parse(LOGGED), true, false);
+        assertThat(tracker.recorded()).isEqualTo(new CancelledCommits(LOGGED, 3));
+        tracker.update(1, () -> MariadbGtidSet.parse("0-1-121"), true, true);
+        assertThat(tracker.recorded()).isEqualTo(new CancelledCommits("0-1-121", 4));
     }
 
     private CancelledCommitTracker cancelWhileUnwritable() throws IOException {

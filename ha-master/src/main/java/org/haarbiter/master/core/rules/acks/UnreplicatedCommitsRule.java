@@ -3,9 +3,8 @@ package org.haarbiter.master.core.rules.acks;
 import java.util.List;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.ReplicationProtocol;
-import org.haarbiter.common.model.report.ServerState;
+import org.haarbiter.common.model.report.CancelledCommits;
 import org.haarbiter.master.core.observed.GroupSnapshot;
-import org.haarbiter.master.core.observed.HighWaterMarks;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.verdict.Verdict;
 import org.haarbiter.master.core.rules.verdict.Verdict.Fire;
@@ -45,7 +44,10 @@ public final class UnreplicatedCommitsRule {
                     group.primary() + " has purged transactions that no replica has reported yet, as after the"
                             + " import of a dump or the purge of a binary log that was just written");
         }
-        if (primary.report().ackStatus().cancelledUpTo().isEmpty() || predatesSelection(primary, group)) {
+        // A selection puts the earlier commits that the candidate has into the minimum position, and gives up the rest.
+        // Any report may still name those, because a leader may have no report from after the promotion.
+        CancelledCommits commits = primary.report().ackStatus().cancelled();
+        if (commits.upTo().isEmpty() || commits.predate(group.primaryTerm().selectionEpoch())) {
             return new Skip(NOTHING_KNOWN);
         }
         Position cancelled = group.committedPart(primary.cancelledUpTo());
@@ -79,20 +81,6 @@ public final class UnreplicatedCommitsRule {
                         .allMatch(replica ->
                                 replica.report().protocol() == primary.report().protocol()
                                         && replica.missesPurgedFrom(primary));
-    }
-
-    /**
-     * True if the selected process is read-only and lacks the cancelled commits, although it has lost nothing. Its
-     * selection has then accounted for them. The position of a writable or stopping server may just be too old.
-     */
-    private static boolean predatesSelection(ReceivedReport primary, Group group) {
-        HighWaterMarks.Mark missed = primary.data().missedMark();
-        return primary.report().instance().equals(group.primaryInstance())
-                && primary.data().isValid()
-                && (missed == null || !missed.instance().equals(group.primaryInstance()))
-                && primary.report().state() == ServerState.RUNNING
-                && !primary.report().writable()
-                && !primary.logged().union(primary.applied()).covers(primary.cancelledUpTo());
     }
 
     private static Fire require(GroupSnapshot snapshot, Position position, String cause) {
