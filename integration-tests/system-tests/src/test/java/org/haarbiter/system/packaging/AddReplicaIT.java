@@ -81,6 +81,9 @@ class AddReplicaIT {
         /** Checks that db-4 keeps its data, empties it, and returns once its copy is running. */
         abstract void startCopy() throws Exception;
 
+        /** Lets the copy finish after the loss of db-1, if {@link #startCopy} has held it. */
+        void releaseCopy() throws Exception {}
+
         /** The command that lists the stored writes. */
         abstract String listWrites();
 
@@ -146,6 +149,7 @@ class AddReplicaIT {
         void add() throws Exception {
             startCopy();
             losePrimary(1);
+            releaseCopy();
             awaitWrites();
             awaitJoined();
             assertThat(run(MASTER, "cat " + AUDIT_FILE))
@@ -386,12 +390,30 @@ class AddReplicaIT {
             return " --member db-4";
         }
 
-        /** A donor waits five seconds before it sends its snapshot. */
+        /**
+         * Holds the copy on every possible donor. The adoption has set the delay to 0, so the copy would end between
+         * two polls of {@code ha-agent join}, and before the failover. If the attempt times out, the next epoch
+         * starts another.
+         */
         @Override
         void startCopy() throws Exception {
             awaitJoinOutput("data of its own");
+            for (int host : TutorialHosts.ALL) {
+                setSyncDelay(host, 3600);
+            }
             run(NEW, ADMIN + "DEL own | grep -x 1");
             awaitJoinOutput("Rebuilding from");
+        }
+
+        @Override
+        void releaseCopy() {
+            setSyncDelay(2, 0);
+            setSyncDelay(MASTER, 0);
+        }
+
+        /** Retries, because an agent disconnects its server's clients in a switch. */
+        private void setSyncDelay(int host, int seconds) {
+            hosts.await(host, ADMIN + "CONFIG SET repl-diskless-sync-delay " + seconds + " | grep -x OK");
         }
 
         @Override
