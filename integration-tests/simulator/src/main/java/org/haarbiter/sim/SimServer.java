@@ -1733,6 +1733,9 @@ final class SimServer extends SimProcess {
 
     void markPrimary(long epoch) {
         primaryEpoch = epoch;
+        if (cancelled.epoch() == 0 && !cancelled.upTo().isEmpty() && !cancelledIncomplete) {
+            cancelled = new CancelledCommits(cancelled.upTo(), epoch);
+        }
     }
 
     /**
@@ -1741,6 +1744,10 @@ final class SimServer extends SimProcess {
      */
     void onAgentStarted() {
         primaryEpoch = 0;
+        if (writable && group.kind == ReplicationProtocol.MARIADB) {
+            // The new agent finds the server's counter above 0, and records the commits again before it has a goal.
+            cancelled = new CancelledCommits(cancelled.upTo(), 0);
+        }
         if (group.kind == ReplicationProtocol.MARIADB && replicatedSinceStart) {
             lostMillis = -1;
         }

@@ -105,6 +105,11 @@ public final class CancelledCommitTracker {
     /** As {@link #update}, for a server that has no counter. */
     public synchronized boolean update(Supplier<Position> logged) {
         if (!incomplete) {
+            if (recorded.epoch() == 0 && primaryEpoch > 0 && !recorded.upTo().isEmpty()) {
+                // The agent's first probe preceded its goal. No commit can be from a later epoch than that goal's.
+                recorded = new CancelledCommits(recorded.upTo(), primaryEpoch);
+                store();
+            }
             return false;
         }
         // The commits belong to the epoch of the shutdown, although only the next process shows them.

@@ -45,6 +45,19 @@ class CancelledCommitTrackerTest {
     }
 
     @Test
+    void recordOfRestartedAgentGetsTheEpochOfItsFirstGoal() {
+        CancelledCommitTracker tracker = new CancelledCommitTracker(parent, ReplicationProtocol.MARIADB);
+        tracker.update(1, () -> MariadbGtidSet.parse(LOGGED), true, true);
+        assertThat(tracker.recorded()).isEqualTo(new CancelledCommits(LOGGED, 0));
+
+        tracker.markPrimary(3);
+        tracker.update(1, () -> MariadbGtidSet.parse("0-1-121"), true, true);
+
+        assertThat(new CancelledCommitTracker(parent, ReplicationProtocol.MARIADB).recorded())
+                .isEqualTo(new CancelledCommits(LOGGED, 3));
+    }
+
+    @Test
     void shutdownKeepsItsEpochAndLaterCancellationReplacesIt() {
         CancelledCommitTracker before = new CancelledCommitTracker(parent, ReplicationProtocol.MARIADB);
         before.markPrimary(3);
