@@ -1481,7 +1481,12 @@ final class MutantCatalog {
             scenarioMutant(
                     "a lost candidate brings back cancelled commits that its selection gave up",
                     master("rules/acks/UnreplicatedCommitsRule"),
-                    "|| commits.predate(group.primaryTerm().selectionEpoch())",
+                    "commits.predate(group.primaryTerm().selectionEpoch())",
+                    "false"),
+            scenarioMutant(
+                    "a forced promotion gives up the cancelled commits that the candidate has",
+                    master("rules/acks/UnreplicatedCommitsRule"),
+                    "&& !hasCancelledCommits(primary)",
                     ""),
             scenarioMutant(
                     "a selection gives up the cancelled commits of its own epoch",

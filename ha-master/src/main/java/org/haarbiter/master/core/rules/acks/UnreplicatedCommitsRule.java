@@ -44,10 +44,11 @@ public final class UnreplicatedCommitsRule {
                     group.primary() + " has purged transactions that no replica has reported yet, as after the"
                             + " import of a dump or the purge of a binary log that was just written");
         }
-        // A selection puts the earlier commits that the candidate has into the minimum position, and gives up the rest.
-        // Any report may still name those, because a leader may have no report from after the promotion.
+        // A selection gives up the earlier commits that the candidate lacks. Any report may still name those, because a
+        // leader may have no report from after the promotion.
         CancelledCommits commits = primary.report().ackStatus().cancelled();
-        if (commits.upTo().isEmpty() || commits.predate(group.primaryTerm().selectionEpoch())) {
+        if (commits.upTo().isEmpty()
+                || (commits.predate(group.primaryTerm().selectionEpoch()) && !hasCancelledCommits(primary))) {
             return new Skip(NOTHING_KNOWN);
         }
         Position cancelled = group.committedPart(primary.cancelledUpTo());
@@ -81,6 +82,10 @@ public final class UnreplicatedCommitsRule {
                         .allMatch(replica ->
                                 replica.report().protocol() == primary.report().protocol()
                                         && replica.missesPurgedFrom(primary));
+    }
+
+    private static boolean hasCancelledCommits(ReceivedReport primary) {
+        return primary.logged().union(primary.applied()).covers(primary.cancelledUpTo());
     }
 
     private static Fire require(GroupSnapshot snapshot, Position position, String cause) {
