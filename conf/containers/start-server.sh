@@ -114,7 +114,7 @@ repl-ping-replica-period 1
 repl-diskless-sync-delay 0
 min-replicas-max-lag 10
 user default off ~* &* +@all
-user ha_agent on >$agent nocommands resetkeys resetchannels +ping +info +replicaof +client|id +client|list +client|kill +client|pause +client|unpause +config|get +config|set +script|kill +function|kill +bgsave +failover|abort +acl|dryrun +acl|list +subscribe &__sentinel__:hello
+user ha_agent on >$agent nocommands resetkeys resetchannels +ping +info +role +replicaof +client|id +client|list +client|kill +client|pause +client|unpause +config|get +config|set +script|kill +function|kill +bgsave +failover|abort +acl|dryrun +acl|list +subscribe &__sentinel__:hello
 user repl on >$replication nocommands resetkeys resetchannels +psync +sync +replconf +ping
 user app on >$APP_PASSWORD ~* &* +@all -@admin -@dangerous +role +info
 CONF

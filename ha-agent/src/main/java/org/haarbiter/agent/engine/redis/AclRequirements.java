@@ -15,6 +15,7 @@ final class AclRequirements {
     private static final List<String> ACL_RULES = List.of(
             "+ping",
             "+info",
+            "+role",
             "+replicaof",
             "+client|id",
             "+client|list",
@@ -37,7 +38,18 @@ final class AclRequirements {
      * ({@code rename-command}).
      */
     static final List<String> COMMANDS = List.of(
-            "ACL", "AUTH", "BGSAVE", "CLIENT", "CONFIG", "FAILOVER", "FUNCTION", "INFO", "PING", "REPLICAOF", "SCRIPT");
+            "ACL",
+            "AUTH",
+            "BGSAVE",
+            "CLIENT",
+            "CONFIG",
+            "FAILOVER",
+            "FUNCTION",
+            "INFO",
+            "PING",
+            "REPLICAOF",
+            "ROLE",
+            "SCRIPT");
 
     /** Invalid forms of the commands, which have no effect. A command that the ACL denies fails with NOPERM instead. */
     static final List<String[]> NO_OP_COMMANDS = List.<String[]>of(

@@ -2,6 +2,7 @@ package org.haarbiter.agent.engine.redis;
 
 import java.io.IOException;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ProgressListener;
@@ -22,6 +23,9 @@ final class FullResync {
 
     /** How long to wait for a full resync to start or resume. The server retries every second. */
     private static final long GRACE_NANOS = 6_000_000_000L;
+
+    /** How long a connected donor may postpone its snapshot. Rewriting an append-only file of 50 GB takes about that. */
+    private static final long SNAPSHOT_WAIT_NANOS = TimeUnit.MINUTES.toNanos(15);
 
     private final RedisSettings settings;
     private final ReconnectingRedisConnection connection;
@@ -123,7 +127,8 @@ final class FullResync {
             ProgressListener progress,
             long deadline)
             throws EngineException {
-        long lastSyncNanos = System.nanoTime();
+        long startNanos = System.nanoTime();
+        long lastSyncNanos = startNanos;
         long lastProgressNanos = lastSyncNanos - PROGRESS_INTERVAL_NANOS;
         boolean started = false;
         while (true) {
@@ -145,11 +150,18 @@ final class FullResync {
                 lastSyncNanos = now;
             }
             if (now - lastSyncNanos > GRACE_NANOS) {
-                throw new EngineException(operation
-                        + (started
-                                ? ": the full resync was interrupted"
-                                : ": the donor is unreachable or denies access to this server")
-                        + " (see the server's log)");
+                if (started || !waitsForDonor(operation, server)) {
+                    throw new EngineException(operation
+                            + (started
+                                    ? ": the full resync was interrupted"
+                                    : ": the donor is unreachable or denies access to this server")
+                            + " (see the server's log)");
+                }
+                if (now - startNanos > SNAPSHOT_WAIT_NANOS) {
+                    throw new EngineException(operation + ": the donor has not started its snapshot within "
+                            + TimeUnit.NANOSECONDS.toMinutes(SNAPSHOT_WAIT_NANOS) + " minutes (see the donor's log)");
+                }
+                lastSyncNanos = now;
             }
             if (now - deadline > 0) {
                 throw new EngineException(operation + ": the full resync timed out");
@@ -165,6 +177,18 @@ final class FullResync {
             }
             LockSupport.parkNanos(POLL_NANOS);
         }
+    }
+
+    /**
+     * True if the server is connected to the donor, and waits for a reply. A donor answers PSYNC only when it forks, so
+     * not during its own save, a rewrite of its append-only file or {@code repl-diskless-sync-delay}. INFO shows the same
+     * as for an unreachable donor meanwhile.
+     */
+    private boolean waitsForDonor(String operation, RedisProcess server) throws EngineException {
+        // The elements are the role, the source's host and port, the state and the offset.
+        return execute(operation, server, new String[] {"ROLE"}).get(0) instanceof List<?> role
+                && role.size() > 3
+                && RedisConnection.text(role.get(3)).equals("handshake");
     }
 
     /**

@@ -936,6 +936,25 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         primary.await("no resync loop", obs -> !obs.hasProblem(ProblemCode.REDIS_RESYNC_LOOP));
     }
 
+    /** A busy donor forks for the snapshot only after its own child process, here after 9 s, has ended. */
+    @Test
+    void rebuildWaitsForDonorThatRewritesItsAppendOnlyFile() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<RedisServer> primary = nodes.get(0);
+        EngineNode<RedisServer> replica = nodes.get(1);
+        primary.write(1);
+        replica.engine.seal(EngineNode.TIMEOUT);
+        try (Jedis root = primary.server.connect(TestAccount.ROOT)) {
+            root.configSet("rdb-key-save-delay", Long.toString(9_000_000 / root.dbSize()));
+            root.bgrewriteaof();
+            root.configSet("rdb-key-save-delay", "0");
+        }
+
+        replica.engine.rebuild(primary.server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT);
+
+        assertThat(rows(replica)).containsExactly(1L);
+    }
+
     /** The matching position would allow a partial resync, which would keep any differences in the data. */
     @Test
     void rebuildForcesFullResyncEvenIfPositionMatches() throws Exception {

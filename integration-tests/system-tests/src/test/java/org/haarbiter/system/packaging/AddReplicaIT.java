@@ -392,8 +392,7 @@ class AddReplicaIT {
 
         /**
          * Holds the copy on every possible donor. The adoption has set the delay to 0, so the copy would end between
-         * two polls of {@code ha-agent join}, and before the failover. If the attempt times out, the next epoch
-         * starts another.
+         * two polls of {@code ha-agent join}, and before the failover.
          */
         @Override
         void startCopy() throws Exception {

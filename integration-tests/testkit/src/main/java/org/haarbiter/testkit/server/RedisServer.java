@@ -20,7 +20,7 @@ import redis.clients.jedis.exceptions.JedisException;
 public final class RedisServer extends ChildServer {
 
     /** The ACL of the agent's account, as listed in {@code docs/without-join/first-redis-group.md}. */
-    public static final String AGENT_ACL = "nocommands resetkeys resetchannels +ping +info +replicaof +client|id"
+    public static final String AGENT_ACL = "nocommands resetkeys resetchannels +ping +info +role +replicaof +client|id"
             + " +client|list +client|kill +client|pause +client|unpause +config|get +config|set +script|kill"
             + " +function|kill +bgsave +failover|abort +acl|dryrun +acl|list +subscribe &__sentinel__:hello";
 
