@@ -1486,7 +1486,12 @@ final class MutantCatalog {
             scenarioMutant(
                     "a forced promotion gives up the cancelled commits that the candidate has",
                     master("rules/acks/UnreplicatedCommitsRule"),
-                    "&& !hasCancelledCommits(primary)",
+                    "&& lacksCancelledCommits(primary)",
+                    ""),
+            scenarioMutant(
+                    "a candidate whose position is unknown counts as lacking its cancelled commits",
+                    master("rules/acks/UnreplicatedCommitsRule"),
+                    "!position.isEmpty() &&",
                     ""),
             scenarioMutant(
                     "a selection gives up the cancelled commits of its own epoch",

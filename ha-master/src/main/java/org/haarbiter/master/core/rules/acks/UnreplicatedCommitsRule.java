@@ -48,7 +48,7 @@ public final class UnreplicatedCommitsRule {
         // leader may have no report from after the promotion.
         CancelledCommits commits = primary.report().ackStatus().cancelled();
         if (commits.upTo().isEmpty()
-                || (commits.predate(group.primaryTerm().selectionEpoch()) && !hasCancelledCommits(primary))) {
+                || (commits.predate(group.primaryTerm().selectionEpoch()) && lacksCancelledCommits(primary))) {
             return new Skip(NOTHING_KNOWN);
         }
         Position cancelled = group.committedPart(primary.cancelledUpTo());
@@ -84,8 +84,10 @@ public final class UnreplicatedCommitsRule {
                                         && replica.missesPurgedFrom(primary));
     }
 
-    private static boolean hasCancelledCommits(ReceivedReport primary) {
-        return primary.logged().union(primary.applied()).covers(primary.cancelledUpTo());
+    /** False if the position is unknown, as it is to an agent that has started while its server is down. */
+    private static boolean lacksCancelledCommits(ReceivedReport primary) {
+        Position position = primary.logged().union(primary.applied());
+        return !position.isEmpty() && !position.covers(primary.cancelledUpTo());
     }
 
     private static Fire require(GroupSnapshot snapshot, Position position, String cause) {
