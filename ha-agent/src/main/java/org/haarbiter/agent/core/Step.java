@@ -153,9 +153,16 @@ public sealed interface Step {
             implements Step {
         /** False if this is an automatic attempt that the leader has stopped, and the server still has its own data. */
         public boolean mayErase(@Nullable Goal goal) {
-            return maxMibPerSecond == 0
-                    || !exportErrant
-                    || (goal != null && goal.role() == TargetRole.REBUILT && goal.epoch() == epoch);
+            return maxMibPerSecond == 0 || !exportErrant || isRebuildOfEpoch(goal);
+        }
+
+        /** True if this goal still asks for a rebuild from this donor, in this epoch. */
+        public boolean isCurrent(@Nullable Goal goal) {
+            return goal != null && isRebuildOfEpoch(goal) && donor.equals(goal.source());
+        }
+
+        private boolean isRebuildOfEpoch(@Nullable Goal goal) {
+            return goal != null && goal.role() == TargetRole.REBUILT && goal.epoch() == epoch;
         }
 
         @Override

@@ -783,7 +783,11 @@ public final class AgentLoop implements AutoCloseable {
             }
             engine.rebuild(
                     step.donor(),
-                    new RebuildOptions(step.epoch(), step.maxMibPerSecond(), () -> step.mayErase(latestGoal)),
+                    new RebuildOptions(
+                            step.epoch(),
+                            step.maxMibPerSecond(),
+                            () -> step.mayErase(latestGoal),
+                            () -> step.isCurrent(latestGoal)),
                     (stage, done, total) -> rebuildProgress =
                             "Rebuilding from " + step.donor() + ": " + stage + describeSize(done, total) + ".",
                     REBUILD_TIMEOUT);

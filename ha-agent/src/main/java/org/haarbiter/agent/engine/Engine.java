@@ -315,8 +315,8 @@ public interface Engine extends AutoCloseable {
     void rebuild(HostPort donor, ProgressListener progress, Duration timeout) throws EngineException;
 
     /**
-     * As {@link #rebuild(HostPort, ProgressListener, Duration)}, with the restrictions of an automatic attempt. Only
-     * MySQL and MariaDB have such attempts; other engines ignore the options.
+     * As {@link #rebuild(HostPort, ProgressListener, Duration)}, with the leader's restrictions. Only MySQL and
+     * MariaDB have automatic attempts.
      */
     default void rebuild(HostPort donor, RebuildOptions options, ProgressListener progress, Duration timeout)
             throws EngineException {

@@ -9,10 +9,11 @@ import java.util.function.BooleanSupplier;
  * @param maxMibPerSecond the bandwidth limit of an automatic attempt, in MiB/s; 0 for an operator's rebuild, which has
  *     none
  * @param mayErase false if the leader has stopped the attempt; called on the rebuild's thread
+ * @param isCurrent false if the leader no longer asks for this donor in this epoch; called on the rebuild's thread
  */
-public record RebuildOptions(long epoch, int maxMibPerSecond, BooleanSupplier mayErase) {
+public record RebuildOptions(long epoch, int maxMibPerSecond, BooleanSupplier mayErase, BooleanSupplier isCurrent) {
     /** An operator's rebuild. */
-    public static final RebuildOptions MANUAL = new RebuildOptions(0, 0, () -> true);
+    public static final RebuildOptions MANUAL = new RebuildOptions(0, 0, () -> true, () -> true);
 
     /** True if the leader has started the rebuild, so that no operator may be watching it. */
     public boolean isAutomatic() {

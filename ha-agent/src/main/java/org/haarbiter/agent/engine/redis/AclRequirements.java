@@ -51,14 +51,15 @@ final class AclRequirements {
             "ROLE",
             "SCRIPT");
 
-    /** Invalid forms of the commands, which have no effect. A command that the ACL denies fails with NOPERM instead. */
+    /** Forms of the commands that have no effect. A command that the ACL denies fails with NOPERM instead. */
     static final List<String[]> NO_OP_COMMANDS = List.<String[]>of(
             new String[] {"REPLICAOF", "127.0.0.1", "no-port"},
             new String[] {"CLIENT", "LIST", "TYPE", "no-type"},
             new String[] {"CLIENT", "KILL", "ID", "0"},
             new String[] {"CLIENT", "PAUSE", "no-number", "WRITE"},
             new String[] {"CONFIG", "SET", "no-such-setting", "0"},
-            new String[] {"BGSAVE", "no-such-argument"});
+            new String[] {"BGSAVE", "no-such-argument"},
+            new String[] {"ROLE"});
 
     /** The commands that have no harmless form. {@code ACL DRYRUN} checks them, if the account may use it. */
     static final List<String[]> DRY_RUN_COMMANDS = List.<String[]>of(
@@ -74,11 +75,11 @@ final class AclRequirements {
     private AclRequirements() {}
 
     /**
-     * True if a switch succeeds without this command. Errant data then cannot be exported, or stopping a script
-     * requires killing the server.
+     * True if a switch succeeds without this command. Errant data then cannot be exported, stopping a script requires
+     * killing the server, or a rebuild cannot wait for a busy donor.
      */
     static boolean isOptional(String... command) {
-        return List.of("BGSAVE", "SCRIPT", "FUNCTION", "FAILOVER").contains(command[0]);
+        return List.of("BGSAVE", "SCRIPT", "FUNCTION", "FAILOVER", "ROLE").contains(command[0]);
     }
 
     /** True if the response indicates that the command is missing or renamed. */
@@ -100,7 +101,7 @@ final class AclRequirements {
                     "The server rejects the agent's " + (command + " " + argument).strip() + ": " + response + ".",
                     "Fix the cause given in the error.");
         }
-        boolean topLevel = List.of("BGSAVE", "INFO", "REPLICAOF").contains(command);
+        boolean topLevel = List.of("BGSAVE", "INFO", "REPLICAOF", "ROLE").contains(command);
         String rule = topLevel ? command : command + "|" + argument;
         return Problem.warning(
                 ProblemCode.MISSING_PRIVILEGES,

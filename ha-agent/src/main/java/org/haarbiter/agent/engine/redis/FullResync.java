@@ -6,6 +6,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ProgressListener;
+import org.haarbiter.agent.engine.RebuildOptions;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.text.ErrorText;
@@ -30,8 +31,14 @@ final class FullResync {
     private final RedisSettings settings;
     private final ReconnectingRedisConnection connection;
     private final RebuildMarker marker;
+    private final RebuildOptions options;
 
-    FullResync(RedisSettings settings, ReconnectingRedisConnection connection, RebuildMarker marker) {
+    FullResync(
+            RedisSettings settings,
+            ReconnectingRedisConnection connection,
+            RebuildMarker marker,
+            RebuildOptions options) {
+        this.options = options;
         this.settings = settings;
         this.connection = connection;
         this.marker = marker;
@@ -157,6 +164,11 @@ final class FullResync {
                                     : ": the donor is unreachable or denies access to this server")
                             + " (see the server's log)");
                 }
+                // The kernel of a frozen donor accepts connections too. The leader then names another donor.
+                if (!options.isCurrent().getAsBoolean()) {
+                    throw new EngineException(
+                            operation + ": the donor or the epoch has changed before the snapshot started");
+                }
                 if (now - startNanos > SNAPSHOT_WAIT_NANOS) {
                     throw new EngineException(operation + ": the donor has not started its snapshot within "
                             + TimeUnit.NANOSECONDS.toMinutes(SNAPSHOT_WAIT_NANOS) + " minutes (see the donor's log)");
@@ -185,10 +197,12 @@ final class FullResync {
      * as for an unreachable donor meanwhile.
      */
     private boolean waitsForDonor(String operation, RedisProcess server) throws EngineException {
-        // The elements are the role, the source's host and port, the state and the offset.
+        // The elements are the role, the source's host and port, the state and the offset. The donor may have forked
+        // since
+        // the last INFO.
         return execute(operation, server, new String[] {"ROLE"}).get(0) instanceof List<?> role
                 && role.size() > 3
-                && RedisConnection.text(role.get(3)).equals("handshake");
+                && List.of("handshake", "sync", "connected").contains(RedisConnection.text(role.get(3)));
     }
 
     /**

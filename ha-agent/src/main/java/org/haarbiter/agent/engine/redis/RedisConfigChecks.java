@@ -605,6 +605,9 @@ final class RedisConfigChecks {
     private void reportRejected(String[] command, String response, List<Problem> found, List<Problem> blockers) {
         (AclRequirements.isOptional(command) ? found : blockers)
                 .add(AclRequirements.rejectionProblem(
-                        command[0], command[1], response, settings.agent().user()));
+                        command[0],
+                        command.length > 1 ? command[1] : "",
+                        response,
+                        settings.agent().user()));
     }
 }

@@ -23,6 +23,7 @@ import org.haarbiter.agent.engine.ManagedAccounts;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.RebuildOptions;
 import org.haarbiter.agent.engine.ReplicationAccount;
 import org.haarbiter.agent.engine.ServerPreparer;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
@@ -308,6 +309,12 @@ public final class RedisEngine implements Engine {
 
     @Override
     public void rebuild(HostPort donor, ProgressListener progress, Duration timeout) throws EngineException {
+        rebuild(donor, RebuildOptions.MANUAL, progress, timeout);
+    }
+
+    @Override
+    public void rebuild(HostPort donor, RebuildOptions options, ProgressListener progress, Duration timeout)
+            throws EngineException {
         String operation = "rebuilding from " + donor;
         if (donor.equals(settings.address())) {
             throw new EngineException(operation + ": the donor is this server itself");
@@ -318,7 +325,7 @@ public final class RedisEngine implements Engine {
         try {
             long deadline = beginChange(timeout);
             HostPort address = probe.sourceNames().select(donor, deadline - System.nanoTime());
-            new FullResync(settings, slowConnection, marker)
+            new FullResync(settings, slowConnection, marker, options)
                     .run(probe.monitor().requireKnown(operation), address, progress, deadline);
             probe.onFullResync();
         } catch (UnknownHostException e) {

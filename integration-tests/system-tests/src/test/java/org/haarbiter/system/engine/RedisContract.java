@@ -33,6 +33,7 @@ import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.RebuildOptions;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.agent.engine.redis.RedisEngine;
@@ -953,6 +954,23 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         replica.engine.rebuild(primary.server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT);
 
         assertThat(rows(replica)).containsExactly(1L);
+    }
+
+    @Test
+    void rebuildLeavesFrozenDonorOnceTheLeaderNamesAnother() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<RedisServer> primary = nodes.get(0);
+        EngineNode<RedisServer> replica = nodes.get(1);
+        replica.engine.seal(EngineNode.TIMEOUT);
+        RebuildOptions replaced = new RebuildOptions(0, 0, () -> true, () -> false);
+        primary.server.freeze();
+        try {
+            assertThatThrownBy(() -> replica.engine.rebuild(
+                            primary.server.address(), replaced, (stage, done, total) -> {}, REBUILD_TIMEOUT))
+                    .hasMessageContainingAll("the donor or the epoch has changed", "the data is unchanged");
+        } finally {
+            primary.server.thaw();
+        }
     }
 
     /** The matching position would allow a partial resync, which would keep any differences in the data. */

@@ -1561,7 +1561,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         AtomicBoolean stopped = new AtomicBoolean(oldPrimary.engine instanceof MysqlEngine);
         assertThatThrownBy(() -> oldPrimary.engine.rebuild(
                         nodes.get(1).server.address(),
-                        new RebuildOptions(0, 500, () -> !stopped.get()),
+                        new RebuildOptions(0, 500, () -> !stopped.get(), () -> true),
                         (stage, done, total) -> stopped.set(true),
                         REBUILD_TIMEOUT))
                 .hasMessageContaining("stopped the rebuild before it erased anything");
