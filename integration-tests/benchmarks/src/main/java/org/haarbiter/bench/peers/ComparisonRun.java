@@ -26,6 +26,9 @@ import org.haarbiter.testkit.workload.WriteHistory.Acknowledgement;
 final class ComparisonRun {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
+    /** Below the IDs of the clients. */
+    private static final long MARKER_ID = 0;
+
     private static final long SECOND_CLIENT_FIRST_ID = 100_000_000;
     private static final Duration PAUSE = Duration.ofSeconds(1);
 
@@ -101,6 +104,8 @@ final class ComparisonRun {
         Host clientHost = run.cluster.topology().clientHost();
         int rate = run.cluster.spec().engine().isSql() ? SYSBENCH_RATE : REDIS_RATE;
         try (SteadyLoad load = new SteadyLoad(clientHost, run.oldPrimary, rate)) {
+            // The replicas must not start with the backlog of the load's tables.
+            run.cluster.servers().awaitReplicas(run.oldPrimary, MARKER_ID);
             run.startClient(routes, clientHost, 1);
             if (fault == Fault.PARTITION) {
                 run.startClient(routes, run.oldHost, SECOND_CLIENT_FIRST_ID);
