@@ -28,10 +28,11 @@ public record Benchmark(String name, String arguments) {
             peer("redis", "sentinel", "tuned"),
             peer("redis", "sentinel", "tuned-min-replicas"));
 
-    /** The rows of the table of throughput. Unlike the others, they add 1 ms to each flush. */
-    public static final List<Benchmark> OVERHEAD = Stream.of("mysql", "mariadb", "redis")
-            .map(engine -> new Benchmark(engine + "-overhead", "overhead --engine " + engine + " --flush-millis 1"))
-            .toList();
+    /** The rows of the table of throughput. */
+    public static final List<Benchmark> OVERHEAD = forEachEngine("overhead");
+
+    /** The parts of the table of the harm test. */
+    public static final List<Benchmark> HARM = forEachEngine("harm");
 
     public static final Benchmark APPLICATIONS = new Benchmark(
             "applications", "applications --fault switchover,power-loss --route dns,vip,haproxy,ha-client");
@@ -40,7 +41,6 @@ public record Benchmark(String name, String arguments) {
     public static final Benchmark SITE = new Benchmark("site", "site --groups 250");
     public static final Benchmark INSTALLED = new Benchmark("installed", "installed");
     public static final Benchmark FLEET = new Benchmark("fleet", "fleet --groups 1000 --seconds 15 --runs 1");
-    public static final Benchmark MEMBER = new Benchmark("member", "member --lookups-only --rounds 8");
     public static final Benchmark MEMBER_CAPACITY =
             new Benchmark("member-capacity", "member --members 1000000 --seconds 30");
 
@@ -50,8 +50,16 @@ public record Benchmark(String name, String arguments) {
                         DEFAULTS,
                         TUNED,
                         OVERHEAD,
-                        List.of(APPLICATIONS, SURVIVE, SITE, INSTALLED, FLEET, MEMBER, MEMBER_CAPACITY))
+                        HARM,
+                        List.of(APPLICATIONS, SURVIVE, SITE, INSTALLED, FLEET, MEMBER_CAPACITY))
                 .flatMap(List::stream)
+                .toList();
+    }
+
+    private static List<Benchmark> forEachEngine(String benchmark) {
+        return Stream.of("mysql", "mariadb", "redis")
+                .map(engine -> new Benchmark(
+                        engine + "-" + benchmark, benchmark + " --engine " + engine + " --flush-millis 1"))
                 .toList();
     }
 

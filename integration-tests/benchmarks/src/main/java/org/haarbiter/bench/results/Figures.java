@@ -10,8 +10,10 @@ import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.haarbiter.bench.harm.ProductionEvent;
 import org.haarbiter.bench.results.ResultsFile.Run;
 import org.haarbiter.bench.results.ResultsFile.Status;
+import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
 
 /**
  * Turns the results file into the generated sections of the documentation. Each method returns a page's sections, in
@@ -61,12 +63,12 @@ public final class Figures {
     public Map<String, String> benchmarks() {
         return Map.of(
                 "throughput", throughput(true),
+                "harm", harm(),
                 "defaults", comparison(Benchmark.DEFAULTS),
                 "tuned", comparison(Benchmark.TUNED),
                 "applications", applications(),
                 "survive", survive(),
                 "site", site(),
-                "member", member(),
                 "member-capacity", memberCapacity(),
                 "machine", machine());
     }
@@ -157,6 +159,42 @@ public final class Figures {
         return table(header, rows) + source("scripts/bench.sh overhead", Benchmark.OVERHEAD);
     }
 
+    private String harm() {
+        List<List<String>> rows = new ArrayList<>();
+        for (Benchmark benchmark : Benchmark.HARM) {
+            Series runs = series(benchmark);
+            String engine = runs.option("--engine");
+            for (ProductionEvent event : ProductionEvent.values()) {
+                if (event.appliesTo(Engine.valueOf(engine.toUpperCase(Locale.ROOT)))) {
+                    String control = "/" + engine + "/" + event + "/control/";
+                    String adopted = "/" + engine + "/" + event + "/adopted/";
+                    rows.add(List.of(
+                            ENGINE_NAMES.getOrDefault(engine, engine),
+                            "`" + event + "`",
+                            runs.median(control + "per_second", Series::number),
+                            runs.percentages(adopted + "per_second", control + "per_second"),
+                            runs.times(control + "stall_ms"),
+                            runs.times(adopted + "stall_ms")));
+                }
+            }
+        }
+        int failed = Benchmark.HARM.stream()
+                .mapToInt(benchmark -> results.runs(benchmark, Status.FAILED).size())
+                .sum();
+        return table(
+                        List.of(
+                                "servers",
+                                "event",
+                                "control, a second",
+                                "adopted, of the control",
+                                "longest stall: control",
+                                "adopted"),
+                        rows)
+                + "\nRuns with an error, a switch or a server that exited: " + failed + " of "
+                + (failed + published(Benchmark.HARM).size()) + ".\n"
+                + source("scripts/bench.sh harm", Benchmark.HARM);
+    }
+
     private String comparison(List<Benchmark> benchmarks) {
         List<List<String>> rows = new ArrayList<>();
         for (Benchmark benchmark : benchmarks) {
@@ -242,19 +280,6 @@ public final class Figures {
                                 List.of("half of the groups", runs.times("/written_ms/median")),
                                 List.of("all groups", runs.times("/written_ms/max"))))
                 + source(Benchmark.SITE);
-    }
-
-    private String member() {
-        Series runs = series(Benchmark.MEMBER);
-        String pointer = "/requests_per_cpu_second/lookups_by_account";
-        return table(
-                        List.of("method", "lookups per CPU second"),
-                        List.of(
-                                List.of("all rounds, JIT compilation included", runs.median(pointer, Series::number)),
-                                List.of(
-                                        "the best round, without JIT compilation",
-                                        runs.median(pointer + "_best_round_without_jit", Series::number))))
-                + source(Benchmark.MEMBER);
     }
 
     private String memberCapacity() {
