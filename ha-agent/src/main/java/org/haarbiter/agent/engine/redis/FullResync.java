@@ -193,13 +193,12 @@ final class FullResync {
 
     /**
      * True if the server is connected to the donor, and waits for a reply. A donor answers PSYNC only when it forks, so
-     * not during its own save, a rewrite of its append-only file or {@code repl-diskless-sync-delay}. INFO shows the same
-     * as for an unreachable donor meanwhile.
+     * not during its own save, a rewrite of its append-only file or {@code repl-diskless-sync-delay}. INFO shows the
+     * same as for an unreachable donor meanwhile.
      */
     private boolean waitsForDonor(String operation, RedisProcess server) throws EngineException {
         // The elements are the role, the source's host and port, the state and the offset. The donor may have forked
-        // since
-        // the last INFO.
+        // since the last INFO.
         return execute(operation, server, new String[] {"ROLE"}).get(0) instanceof List<?> role
                 && role.size() > 3
                 && List.of("handshake", "sync", "connected").contains(RedisConnection.text(role.get(3)));
