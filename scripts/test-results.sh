@@ -15,7 +15,21 @@ list_files() {
   } | LC_ALL=C sort
 }
 
-# input_digest JOB: reads the output of list_files, and prints a digest of the job's inputs according to suites.txt.
+# test_class_inputs: prints a line as in suites.txt for each class *IT that no other Java file names. Only the suite
+# of its tag can depend on such a class, and the gate and ci, which may run some of its methods.
+test_class_inputs() {
+  local file suite
+  { grep -rowE --include='*.java' --exclude-dir=target '[A-Z][A-Za-z0-9]*IT' . || true; } | LC_ALL=C sort -u |
+    awk -F : '{ users[$2]++ } $1 ~ "/" $2 "[.]java$" { own[$2] = $1 } END { for (name in own) if (users[name] == 1) print own[name] }' |
+    while read -r file; do
+      # A class that inherits its tag stays an input of every suite.
+      suite=$(grep -oP '@Tag\("\K[a-z-]+' "$file" | grep -m 1 -xFf <(cut -d ' ' -f 1 "$home/scripts/suites.txt")) || continue
+      echo "${file#.} $suite" {gate,ci}/{system,engines}
+    done
+}
+
+# input_digest JOB: reads the output of list_files, and prints a digest of the job's inputs according to suites.txt and
+# class_inputs, which is the output of test_class_inputs.
 input_digest() {
   awk -v job="$1" '
     NR == FNR {
@@ -29,7 +43,7 @@ input_digest() {
       rule = rules
       while (rule && index($2, prefix[rule]) != 1) rule--
       if (!rule || reads[rule]) print
-    }' "$home/scripts/suites.txt" - | digest
+    }' <(cat "$home/scripts/suites.txt" - <<<"$class_inputs") - | digest
 }
 
 # describe_machine gate|suites: prints the privileges, which determine the skipped tests, and the versions of Java and

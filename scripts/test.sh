@@ -212,7 +212,7 @@ start_job() {
     fi
     # The job keeps the build's lock, because it outlives this script after SIGKILL. A server that a test leaves behind
     # must not.
-    exec setsid bash -c "set -euo pipefail; $(declare -p home output limit started inputs machine results_dir); $(declare -f); run_job $1"
+    exec setsid bash -c "set -euo pipefail; $(declare -p home output limit started inputs class_inputs machine results_dir); $(declare -f); run_job $1"
   ) &
   running+=($!)
   await_jobs $((limit - 1))
@@ -262,7 +262,7 @@ if $resume; then
   install_servers
   machine=$(describe_machine "$tier" | digest)
 fi
-checksums=$(list_files) pending=()
+checksums=$(list_files) class_inputs=$(test_class_inputs) pending=()
 for name in "${selection[@]}"; do
   inputs[$name]=$(input_digest "$name" <<<"$checksums")
   # The report rejects a saved skip whose prerequisite this machine now has.

@@ -54,6 +54,19 @@ class TestScriptTest {
     }
 
     @Test
+    void changedTestClassRepeatsOnlyItsSuiteUnlessAnotherFileNamesIt() throws Exception {
+        shell("echo '@Tag(\"failover\") class CrashIT {}' >checkout/src/CrashIT.java");
+        assertThat(jobsRun(SUITES)).hasSize(3);
+        shell("echo // >>checkout/src/CrashIT.java");
+        assertThat(jobsRun(SUITES)).containsExactly("unit", "failover");
+
+        shell("echo 'class Helper extends CrashIT {}' >checkout/src/Helper.java");
+        assertThat(jobsRun(SUITES)).hasSize(3);
+        shell("echo // >>checkout/src/CrashIT.java");
+        assertThat(jobsRun(SUITES)).hasSize(3);
+    }
+
+    @Test
     void gateReusesResultsOnlyWithResumeAndSameServers() throws Exception {
         assertThat(jobsRun("")).hasSize(3);
         shell("rm -r checkout/target");
