@@ -85,8 +85,8 @@ final class Testbed implements AutoCloseable {
     }
 
     /**
-     * A peer's SQL servers start read-only, with the timeout that orchestrator recommends, and the applier that adoption
-     * sets up.
+     * A peer's SQL servers start read-only, with the timeout that orchestrator recommends, and the applier that
+     * adoption sets up.
      */
     private List<String> serverSettings(List<String> peerSettings) {
         List<String> lines = new ArrayList<>(
@@ -129,8 +129,8 @@ final class Testbed implements AutoCloseable {
     /**
      * Starts a MySQL primary with two semi-sync replicas. A server that restarts is read-only.
      *
-     * @param tuned whether a commit waits for its replica without the default timeout of 10 s, and replicas give up on a
-     *     silent primary after 1 s
+     * @param tuned whether a commit waits for its replica without the default timeout of 10 s, and replicas give up on
+     *     a silent primary after 1 s
      */
     TestCluster startMysqlReplication(boolean tuned, String... settings) throws IOException, SQLException {
         List<String> lines = new ArrayList<>(List.of(settings));
