@@ -25,7 +25,7 @@ final class FullResync {
     /** How long to wait for a full resync to start or resume. The server retries every second. */
     private static final long GRACE_NANOS = 6_000_000_000L;
 
-    /** How long a connected donor may postpone its snapshot. Rewriting an append-only file of 50 GB takes about that. */
+    /** How long a connected donor may postpone its snapshot. Its own save of a large dataset takes minutes. */
     private static final long SNAPSHOT_WAIT_NANOS = TimeUnit.MINUTES.toNanos(15);
 
     private final RedisSettings settings;
