@@ -29,10 +29,10 @@ public record Benchmark(String name, String arguments) {
             peer("redis", "sentinel", "tuned-min-replicas"));
 
     /** The rows of the table of throughput. */
-    public static final List<Benchmark> OVERHEAD = forEachEngine("overhead");
+    public static final List<Benchmark> OVERHEAD = forEngines("overhead", "mysql", "mariadb", "redis");
 
     /** The parts of the table of the harm test. */
-    public static final List<Benchmark> HARM = forEachEngine("harm");
+    public static final List<Benchmark> HARM = forEngines("harm", "mysql", "redis");
 
     public static final Benchmark APPLICATIONS = new Benchmark(
             "applications", "applications --fault switchover,power-loss --route dns,vip,haproxy,ha-client");
@@ -56,8 +56,8 @@ public record Benchmark(String name, String arguments) {
                 .toList();
     }
 
-    private static List<Benchmark> forEachEngine(String benchmark) {
-        return Stream.of("mysql", "mariadb", "redis")
+    private static List<Benchmark> forEngines(String benchmark, String... engines) {
+        return Stream.of(engines)
                 .map(engine -> new Benchmark(
                         engine + "-" + benchmark, benchmark + " --engine " + engine + " --flush-millis 1"))
                 .toList();
