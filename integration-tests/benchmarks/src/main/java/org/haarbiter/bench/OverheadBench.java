@@ -27,7 +27,6 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.demo.Demo;
 import org.haarbiter.testkit.FlushDelay;
 import org.haarbiter.testkit.Host;
-import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.Distribution;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
@@ -35,7 +34,6 @@ import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
 import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.haarbiter.testkit.server.ReplicatedGroup;
 import org.haarbiter.testkit.server.SqlServer;
-import org.haarbiter.testkit.server.TestAccount;
 import org.haarbiter.testkit.workload.DataClient;
 import org.haarbiter.testkit.workload.LoadToolRunner;
 import org.jspecify.annotations.Nullable;
@@ -63,6 +61,14 @@ public final class OverheadBench implements Callable<Integer> {
         static final Setup ASYNCHRONOUS = new Setup("asynchronous");
         static final Setup SEMI_SYNC = new Setup("semi-sync");
         static final Setup ADOPTED = new Setup("adopted");
+
+        boolean hasTls() {
+            return equals(ADOPTED) || label.equals(TLS);
+        }
+
+        List<String> configuration() {
+            return label.contains("=") ? List.of(label) : List.of();
+        }
     }
 
     /**
@@ -219,13 +225,10 @@ public final class OverheadBench implements Callable<Integer> {
         TestClusterSpec spec = TestClusterSpec.withProductDefaults(
                         engine, Collections.nCopies(MEMBERS, "north"), workDir, "")
                 .withLayout(TestClusterSpec.Layout.ONE_MACHINE)
-                .withTls(true);
+                .withTls(setup.hasTls());
         try (TestCluster cluster = setup.equals(Setup.ADOPTED)
                 ? TestCluster.open(spec)
-                : TestCluster.openControl(spec, !setup.equals(Setup.ASYNCHRONOUS), configuration(spec, setup))) {
-            if (setup.label().equals(TLS)) {
-                encryptReplication(cluster);
-            }
+                : TestCluster.openControl(spec, !setup.equals(Setup.ASYNCHRONOUS), setup.configuration())) {
             if (setup.equals(Setup.ADOPTED)) {
                 cluster.api().awaitRecovered(TestCluster.GROUP, MEMBERS, TIMEOUT);
                 cluster.api().awaitStable();
@@ -236,7 +239,7 @@ public final class OverheadBench implements Callable<Integer> {
             if (engine.isSql() && !setup.equals(Setup.ASYNCHRONOUS)) {
                 requireSemiSync(cluster.servers().sqlGroup().primary(), engine);
             }
-            if (engine.isSql() && setup.equals(Setup.ADOPTED)) {
+            if (engine.isSql() && setup.hasTls()) {
                 requireEncryptedReplication(cluster.servers().sqlGroup(), engine);
             }
             return new Run(
@@ -247,37 +250,6 @@ public final class OverheadBench implements Callable<Integer> {
                     throughput.p99Millis(),
                     lagSeconds,
                     stallSeconds);
-        }
-    }
-
-    private static List<String> configuration(TestClusterSpec spec, Setup setup)
-            throws IOException, InterruptedException {
-        if (!setup.label().equals(TLS)) {
-            return setup.label().contains("=") ? List.of(setup.label()) : List.of();
-        }
-        if (spec.engine() == Engine.MYSQL) {
-            // The server has generated a certificate.
-            return List.of();
-        }
-        Path directory = Files.createDirectories(spec.workDir());
-        String command = "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=bench -keyout key.pem -out cert.pem";
-        CommandOutput openssl =
-                CommandOutput.run(new ProcessBuilder(command.split(" ", -1)).directory(directory.toFile()));
-        if (openssl.exitCode() != 0) {
-            throw new IOException(command + " failed: " + openssl.combined());
-        }
-        return List.of("ssl", "ssl_cert=" + directory.resolve("cert.pem"), "ssl_key=" + directory.resolve("key.pem"));
-    }
-
-    /** The account then rejects a replica that falls back to plaintext. */
-    private static void encryptReplication(TestCluster cluster) throws SQLException {
-        ReplicatedGroup<SqlServer> group = cluster.servers().sqlGroup();
-        group.primary().executeAsRoot("ALTER USER " + TestAccount.REPLICATION.user() + " REQUIRE SSL");
-        String change = cluster.spec().engine() == Engine.MYSQL
-                ? "CHANGE REPLICATION SOURCE TO SOURCE_SSL=1"
-                : "CHANGE MASTER TO MASTER_SSL=1";
-        for (SqlServer replica : group.servers().subList(1, MEMBERS)) {
-            replica.executeAsRoot("STOP REPLICA", change, "START REPLICA");
         }
     }
 

@@ -51,7 +51,7 @@ final class HarmRun implements AutoCloseable {
                         engine, Collections.nCopies(MEMBERS, "north"), workDir, "")
                 .withLayout(TestClusterSpec.Layout.ONE_MACHINE)
                 .withDisks(true)
-                .withTls(true);
+                .withTls(adopted);
         return new HarmRun(adopted ? TestCluster.open(spec) : TestCluster.openControl(spec, true), seconds, tables);
     }
 

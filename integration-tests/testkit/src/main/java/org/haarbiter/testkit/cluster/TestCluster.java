@@ -131,7 +131,7 @@ public final class TestCluster implements AutoCloseable {
     /**
      * Starts the control of a run with this specification: the same hosts, disks and servers, but with stock settings,
      * and without masters and agents. The first server is the primary, also after a restart, and the write name points
-     * to it. Returns when the replicas are connected. Not for Elasticsearch.
+     * to it. With TLS, the SQL replicas verify it. Returns when the replicas are connected. Not for Elasticsearch.
      *
      * @param semiSync whether a SQL commit waits for one replica, up to the server's default timeout of 10 s
      */
@@ -142,7 +142,7 @@ public final class TestCluster implements AutoCloseable {
     /** The same with additional lines in each server's configuration file. */
     public static TestCluster openControl(TestClusterSpec spec, boolean semiSync, List<String> settings)
             throws IOException {
-        return create(spec.withServerSettings(BaseSettings.STOCK).withTls(false), DaemonSetup.NONE, cluster -> {
+        return create(spec.withServerSettings(BaseSettings.STOCK), DaemonSetup.NONE, cluster -> {
             cluster.servers.startControl(semiSync, settings);
             cluster.disks.sync();
             cluster.dns

@@ -87,13 +87,18 @@ public final class TestServers {
         if (spec.engine() == TestClusterSpec.Engine.REDIS) {
             // A fenced Redis server has no source, so only a running topology can be adopted.
             group().enableWritesManually();
-        } else if (authority != null && spec.engine().isSql()) {
-            verifySources();
         }
+        verifySources();
     }
 
-    /** Does the part of {@code hactl adopt}: an agent leaves a channel alone that already has the right source. */
+    /**
+     * Encrypts the replication of a SQL group with TLS, as {@code hactl adopt} does. An agent leaves a channel alone
+     * that already has the right source.
+     */
     private void verifySources() throws IOException {
+        if (authority == null || !spec.engine().isSql()) {
+            return;
+        }
         String change = spec.engine() == TestClusterSpec.Engine.MYSQL
                 ? "CHANGE REPLICATION SOURCE TO SOURCE_SSL=1, SOURCE_SSL_VERIFY_SERVER_CERT=1, SOURCE_SSL_CA='%s'"
                 : "CHANGE MASTER TO MASTER_SSL=1, MASTER_SSL_VERIFY_SERVER_CERT=1, MASTER_SSL_CA='%s'";
@@ -117,6 +122,7 @@ public final class TestServers {
                 MysqlServer::new,
                 number -> Stream.concat(controlSettings(number == 1, semiSync).stream(), settings.stream())
                         .toList());
+        verifySources();
         startReplication(TestCluster.START_TIMEOUT);
     }
 
