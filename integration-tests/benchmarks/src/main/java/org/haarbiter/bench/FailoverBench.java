@@ -296,18 +296,20 @@ public final class FailoverBench implements Callable<Integer> {
         WorkDirectories.delete(workDir);
     }
 
-    /** Returns after {@code --seconds}, with the load still running; null without {@code --sysbench}. */
-    private @Nullable SteadyLoad startSysbench(TestCluster cluster, DatabaseServer primary)
+    /** With {@code --sysbench}, injects the fault after {@code --seconds} of that load. */
+    private FailoverRun.Result runFailover(TestCluster cluster, HaSystem system, FailoverRun.Spec spec)
             throws IOException, InterruptedException {
+        DatabaseServer primary = system.awaitRecovered(START_TIMEOUT);
         if (sysbenchRate == 0) {
-            return null;
+            return FailoverRun.run(cluster, system, spec, primary);
         }
-        SteadyLoad load = new SteadyLoad(cluster.topology().clientHost(), primary, sysbenchRate);
-        load.sustain(Duration.ofSeconds(seconds));
-        GroupView group = Objects.requireNonNull(cluster.api().group(TestCluster.GROUP));
-        System.out.println("the arbiter estimates a failover at "
-                + Objects.requireNonNull(group.readiness()).failoverMillis() + " ms");
-        return load;
+        try (SteadyLoad load = new SteadyLoad(cluster.topology().clientHost(), primary, sysbenchRate)) {
+            load.sustain(Duration.ofSeconds(seconds));
+            GroupView group = Objects.requireNonNull(cluster.api().group(TestCluster.GROUP));
+            System.out.println("the arbiter estimates a failover at "
+                    + Objects.requireNonNull(group.readiness()).failoverMillis() + " ms");
+            return FailoverRun.run(cluster, system, spec, primary);
+        }
     }
 
     private void runWithArbiter(TestCluster cluster, Series series, String suffix)
@@ -433,9 +435,7 @@ public final class FailoverBench implements Callable<Integer> {
         int warmUps = warmUps();
         int totalRuns = warm ? warmUps + runs : 1;
         for (int run = 1; run <= totalRuns; run++) {
-            DatabaseServer primary = system.awaitRecovered(START_TIMEOUT);
-            SteadyLoad load = startSysbench(cluster, primary);
-            FailoverRun.Result result = FailoverRun.run(
+            FailoverRun.Result result = runFailover(
                     cluster,
                     system,
                     new FailoverRun.Spec(
@@ -443,11 +443,7 @@ public final class FailoverBench implements Callable<Integer> {
                             series.client,
                             Demo.writeClient(cluster, waitReplicas),
                             rate,
-                            ++runCount * FailoverRun.IDS_PER_RUN),
-                    primary);
-            if (load != null) {
-                load.close();
-            }
+                            ++runCount * FailoverRun.IDS_PER_RUN));
             series.lostWrites += result.lost();
             series.twoWritersMillis += result.twoWritersMillis();
             if (run <= warmUps) {
