@@ -37,6 +37,11 @@ public record LoadToolRunner(Host host) {
     /** The rows of each table, about 8 MB. */
     public static final int ROWS = 40_000;
 
+    /** The keys to which {@code redis-benchmark} writes. */
+    static final int REDIS_KEYS = 100_000;
+
+    static final int REDIS_VALUE_BYTES = 100;
+
     /** The last table is the batch job's, so that the job holds no lock that sysbench needs. */
     private static final int TABLES = 3;
 
@@ -176,14 +181,16 @@ public record LoadToolRunner(Host host) {
 
     /** Sends this many {@code SET} commands with 100 bytes to 100,000 keys, as fast as possible, without pipelining. */
     public Throughput redisBenchmark(HostPort server, int requests) throws IOException {
-        String arguments = "-h %s -p %s --user %s -a %s -c %s -n %s -t set -d 100 -r 100000 --csv"
+        String arguments = "-h %s -p %s --user %s -a %s -c %s -n %s -t set -d %s -r %s --csv"
                 .formatted(
                         server.host(),
                         server.port(),
                         TestAccount.APPLICATION.user(),
                         TestAccount.APPLICATION.password(),
                         CLIENTS,
-                        requests);
+                        requests,
+                        REDIS_VALUE_BYTES,
+                        REDIS_KEYS);
         return parse(REDIS_RESULT, run("redis-benchmark", List.of(arguments.split(" ", -1)), LONG_TIMEOUT));
     }
 

@@ -24,8 +24,7 @@ import redis.clients.jedis.Response;
  */
 public final class SteadyLoad implements AutoCloseable {
     private static final int REDIS_BATCHES_PER_SECOND = 100;
-    private static final int REDIS_KEYS = 100_000;
-    private static final String REDIS_VALUE = "x".repeat(100);
+    private static final String REDIS_VALUE = "x".repeat(LoadToolRunner.REDIS_VALUE_BYTES);
 
     private final FutureTask<Boolean> task;
     private volatile boolean closed;
@@ -62,7 +61,8 @@ public final class SteadyLoad implements AutoCloseable {
                 Response<String> last;
                 int sent = 0;
                 do {
-                    last = batch.set("key:" + ThreadLocalRandom.current().nextInt(REDIS_KEYS), REDIS_VALUE);
+                    last = batch.set(
+                            "key:" + ThreadLocalRandom.current().nextInt(LoadToolRunner.REDIS_KEYS), REDIS_VALUE);
                 } while (++sent < rate / REDIS_BATCHES_PER_SECOND);
                 batch.sync();
                 // Throws if the server has rejected the command.
