@@ -279,16 +279,18 @@ class VirtualIpIT {
     void primaryWithoutCarrierOnItsOnlyDataInterfaceIsReplaced() throws Exception {
         // The agent's request leads to a failover only if each replica has already reported 2 s of silence. After a
         // late report it leads to a switchover, which is correct too, but does not test that rule.
-        String log = replaceUnpluggedPrimary();
-        for (int i = 0; i < 2 && log.contains("cannot serve clients at the virtual IP"); i++) {
-            log = replaceUnpluggedPrimary();
-        }
-        assertThat(log).containsPattern("the interface of \\S+ has no carrier");
+        DatabaseServer old;
+        String log;
+        int attempts = 0;
+        do {
+            old = primary();
+            log = unplugAndAwaitSwitch(old);
+        } while (++attempts < 3 && log.contains("cannot serve clients at the virtual IP"));
+        assertThat(log).contains("the interface of " + old.name() + " has no carrier");
     }
 
     /** Returns the log of the switch. */
-    private String replaceUnpluggedPrimary() throws Exception {
-        DatabaseServer old = primary();
+    private String unplugAndAwaitSwitch(DatabaseServer old) throws Exception {
         writeThroughEachAddress(old);
         // The master still reaches its agent, and no commit waits.
         Closeable unplugged = cluster().topology().network().unplug(host(old.name()), host(CONTROL));
