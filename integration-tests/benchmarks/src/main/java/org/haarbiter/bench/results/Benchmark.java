@@ -7,9 +7,11 @@ import java.util.stream.Stream;
  * A benchmark whose figures the documentation shows.
  *
  * @param name identifies it in the results file and on the command line
- * @param arguments those of {@code scripts/bench.sh}, separated by spaces
+ * @param command runs it once from the checkout's root, and accepts {@code --json}. Spaces separate its words
  */
-public record Benchmark(String name, String arguments) {
+public record Benchmark(String name, String command) {
+    private static final String FLUSH = " --flush-millis 1";
+
     /** The rows of the comparison with the defaults of all systems. */
     public static final List<Benchmark> DEFAULTS = List.of(
             peer("mysql", "arbiter", "defaults"),
@@ -32,17 +34,16 @@ public record Benchmark(String name, String arguments) {
     public static final List<Benchmark> OVERHEAD = forEngines("overhead", "mysql", "mariadb", "redis");
 
     /** The parts of the table of the harm test. */
-    public static final List<Benchmark> HARM = forEngines("harm", "mysql", "redis");
+    public static final List<Benchmark> HARM = forEngines("harm", "mysql", "mariadb", "redis");
 
-    public static final Benchmark APPLICATIONS = new Benchmark(
-            "applications", "applications --fault switchover,power-loss --route dns,vip,haproxy,ha-client");
-    public static final Benchmark SURVIVE =
-            new Benchmark("survive", "survive --delays 2 --seconds 4 --leader-site north");
-    public static final Benchmark SITE = new Benchmark("site", "site --groups 250");
-    public static final Benchmark INSTALLED = new Benchmark("installed", "installed");
-    public static final Benchmark FLEET = new Benchmark("fleet", "fleet --groups 1000 --seconds 15 --runs 1");
-    public static final Benchmark MEMBER_CAPACITY =
-            new Benchmark("member-capacity", "member --members 1000000 --seconds 30");
+    public static final Benchmark DEMO = new Benchmark("demo", "scripts/demo.sh");
+    public static final Benchmark APPLICATIONS =
+            bench("applications", "applications --fault switchover,power-loss --route dns,vip,haproxy,ha-client");
+    public static final Benchmark SURVIVE = bench("survive", "survive --delays 2 --seconds 4 --leader-site north");
+    public static final Benchmark SITE = bench("site", "site --groups 250");
+    public static final Benchmark INSTALLED = bench("installed", "installed");
+    public static final Benchmark FLEET = bench("fleet", "fleet --groups 1000 --seconds 15 --runs 1");
+    public static final Benchmark MEMBER_CAPACITY = bench("member-capacity", "member --members 1000000 --seconds 30");
 
     /** All, in the order in which each round runs them. */
     public static List<Benchmark> all() {
@@ -51,27 +52,27 @@ public record Benchmark(String name, String arguments) {
                         TUNED,
                         OVERHEAD,
                         HARM,
-                        List.of(APPLICATIONS, SURVIVE, SITE, INSTALLED, FLEET, MEMBER_CAPACITY))
+                        List.of(DEMO, APPLICATIONS, SURVIVE, SITE, INSTALLED, FLEET, MEMBER_CAPACITY))
                 .flatMap(List::stream)
                 .toList();
     }
 
     private static List<Benchmark> forEngines(String benchmark, String... engines) {
         return Stream.of(engines)
-                .map(engine -> new Benchmark(
-                        engine + "-" + benchmark, benchmark + " --engine " + engine + " --flush-millis 1"))
+                .map(engine -> bench(engine + "-" + benchmark, benchmark + " --engine " + engine + FLUSH))
                 .toList();
     }
 
     private static Benchmark peer(String engine, String peer, String settings) {
-        return new Benchmark(
-                String.join("-", engine, peer, settings),
-                "peers --engine %s --peer %s --settings %s --fault kill,power-loss,partition,pause"
-                        .formatted(engine, peer, settings));
+        // Only the README's table has the hang.
+        String faults = "kill,power-loss,partition,pause" + (peer.equals("arbiter") ? ",hang" : "");
+        String arguments =
+                "peers --engine %s --peer %s --settings %s --fault %s".formatted(engine, peer, settings, faults);
+        // The tuned rows have not been measured with a flush time yet.
+        return bench(String.join("-", engine, peer, settings), arguments + (settings.equals("defaults") ? FLUSH : ""));
     }
 
-    /** The command that runs it once. */
-    public String command() {
-        return "scripts/bench.sh " + arguments;
+    private static Benchmark bench(String name, String arguments) {
+        return new Benchmark(name, "scripts/bench.sh " + arguments);
     }
 }

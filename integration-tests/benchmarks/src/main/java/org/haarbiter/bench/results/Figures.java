@@ -37,32 +37,42 @@ public final class Figures {
         List<Benchmark> own = Benchmark.DEFAULTS.stream()
                 .filter(row -> series(row).option("--peer").equals("arbiter"))
                 .toList();
-        List<List<String>> rows = own.stream()
-                .map(this::series)
-                .map(row -> List.of(
-                        row.servers(),
-                        row.median("/0/kill/outageMillis", Series::seconds),
-                        row.median("/0/power-loss/outageMillis", Series::seconds),
-                        row.median("/0/pause/outageMillis", Series::seconds) + sideEffects(row, "pause")))
-                .toList();
+        List<List<String>> rows = new ArrayList<>();
+        for (Benchmark benchmark : own) {
+            Series row = series(benchmark);
+            Series overhead = Benchmark.OVERHEAD.stream()
+                    .map(this::series)
+                    .filter(runs -> runs.option("--engine").equals(row.option("--engine")))
+                    .findFirst()
+                    .orElseThrow();
+            List<String> cells = new ArrayList<>(List.of(row.servers(), shareOfControl(overhead)));
+            for (String fault : List.of("kill", "power-loss", "partition", "hang", "pause")) {
+                cells.add(row.median("/0/" + fault + "/outageMillis", Series::seconds) + sideEffects(row, fault));
+            }
+            rows.add(cells);
+        }
         return Map.of(
-                "outages",
+                "figures",
                 table(
                                 List.of(
                                         "servers",
-                                        "`kill -9` of the primary",
-                                        "its host loses power",
-                                        "its host pauses for 1 s"),
+                                        "throughput",
+                                        "outage: `kill -9`",
+                                        "power loss",
+                                        "partition",
+                                        "hung server",
+                                        "1 s pause"),
                                 rows)
-                        + source("scripts/bench.sh peers", own),
-                "throughput",
-                throughput(false));
+                        + source("scripts/bench.sh overhead", Benchmark.OVERHEAD)
+                        + source("scripts/bench.sh peers", own).stripLeading()
+                        + "\n`" + Benchmark.DEMO.command() + "` kills MySQL without that load, TLS or flush time. Its"
+                        + " outage is " + series(Benchmark.DEMO).times("/outage_ms") + ".\n");
     }
 
     /** For the page of benchmarks. */
     public Map<String, String> benchmarks() {
         return Map.of(
-                "throughput", throughput(true),
+                "throughput", throughput(),
                 "harm", harm(),
                 "defaults", comparison(Benchmark.DEFAULTS),
                 "tuned", comparison(Benchmark.TUNED),
@@ -133,30 +143,33 @@ public final class Figures {
         return Series.of(results, benchmark);
     }
 
-    /** Each engine's control beside the adopted group; with details, also asynchronous replication and latencies. */
-    private String throughput(boolean details) {
+    private String throughput() {
         List<List<String>> rows = new ArrayList<>();
         for (Benchmark benchmark : Benchmark.OVERHEAD) {
             Series runs = series(benchmark);
             String engine = runs.option("--engine");
-            // Redis has no semi-sync, so its control is the first of two set-ups.
-            int control = engine.equals("redis") ? 0 : 1;
+            int control = controlIndex(runs);
             IntFunction<String> cell = setup -> runs.median("/" + setup + "/per_second", Series::number)
-                    + (details ? runs.median("/" + setup + "/p99_ms", millis -> "; " + decimal(millis) + " ms") : "");
-            List<String> cells = new ArrayList<>(List.of(ENGINE_NAMES.getOrDefault(engine, engine)));
-            if (details) {
-                cells.addAll(List.of(cell.apply(0), control == 0 ? "" : cell.apply(control)));
-            } else {
-                cells.add(cell.apply(control));
-            }
-            cells.add(cell.apply(control + 1));
-            cells.add(runs.percentages("/" + (control + 1) + "/per_second", "/" + control + "/per_second"));
-            rows.add(cells);
+                    + runs.median("/" + setup + "/p99_ms", millis -> "; " + decimal(millis) + " ms");
+            rows.add(List.of(
+                    ENGINE_NAMES.getOrDefault(engine, engine),
+                    cell.apply(0),
+                    control == 0 ? "" : cell.apply(control),
+                    cell.apply(control + 1),
+                    shareOfControl(runs)));
         }
-        List<String> header = details
-                ? List.of("servers", "asynchronous", "plain semi-sync", "adopted", "of the control")
-                : List.of("servers", "without the arbiter", "adopted", "share");
-        return table(header, rows) + source("scripts/bench.sh overhead", Benchmark.OVERHEAD);
+        return table(List.of("servers", "asynchronous", "plain semi-sync", "adopted", "of the control"), rows)
+                + source("scripts/bench.sh overhead", Benchmark.OVERHEAD);
+    }
+
+    /** Redis has no semi-sync, so its control is the first of two set-ups. The adopted group follows the control. */
+    private static int controlIndex(Series overhead) {
+        return overhead.option("--engine").equals("redis") ? 0 : 1;
+    }
+
+    private static String shareOfControl(Series overhead) {
+        int control = controlIndex(overhead);
+        return overhead.percentages("/" + (control + 1) + "/per_second", "/" + control + "/per_second");
     }
 
     private String harm() {
@@ -178,9 +191,7 @@ public final class Figures {
                 }
             }
         }
-        int failed = Benchmark.HARM.stream()
-                .mapToInt(benchmark -> results.runs(benchmark, Status.FAILED).size())
-                .sum();
+        int failed = count(Benchmark.HARM, Status.FAILED);
         return table(
                         List.of(
                                 "servers",
@@ -339,12 +350,12 @@ public final class Figures {
                         distinct(runs, Run::machine),
                         decimal(load.getMin()),
                         decimal(load.getMax()),
-                        count(Status.BUSY),
-                        count(Status.FAILED));
+                        count(Benchmark.all(), Status.BUSY),
+                        count(Benchmark.all(), Status.FAILED));
     }
 
-    private int count(Status status) {
-        return Benchmark.all().stream()
+    private int count(List<Benchmark> benchmarks, Status status) {
+        return benchmarks.stream()
                 .mapToInt(benchmark -> results.runs(benchmark, status).size())
                 .sum();
     }

@@ -91,7 +91,7 @@ record Series(Benchmark benchmark, List<Run> runs) {
 
     /** The value of an option of the command. */
     String option(String name) {
-        List<String> words = List.of(benchmark.arguments().split(" ", -1));
+        List<String> words = List.of(benchmark.command().split(" ", -1));
         return words.get(words.indexOf(name) + 1);
     }
 
