@@ -105,7 +105,10 @@ final class ComparisonRun {
         int rate = run.cluster.spec().engine().isSql() ? SYSBENCH_RATE : REDIS_RATE;
         try (SteadyLoad load = new SteadyLoad(clientHost, run.oldPrimary, rate)) {
             // The replicas must not start with the backlog of the load's tables.
-            run.cluster.servers().awaitReplicas(run.oldPrimary, MARKER_ID);
+            clientHost.call(() -> {
+                run.cluster.servers().awaitReplicas(run.oldPrimary, MARKER_ID);
+                return true;
+            });
             run.startClient(routes, clientHost, 1);
             if (fault == Fault.PARTITION) {
                 run.startClient(routes, run.oldHost, SECOND_CLIENT_FIRST_ID);
