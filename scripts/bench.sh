@@ -74,7 +74,8 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
              (20,000, or --tables), agent-restarts and master-restarts. Prints the throughput and the longest stall of both
              runs. Exits with 1 after an error, a switch or the exit of a server.
   peers      Runs the arbiter and its peers on the same servers, through the same faults, each with its usual client (needs root; about
-             40 minutes). The primary also has 300 sysbench transactions or 15,000 Redis writes a second, from 10 s before the fault.
+             an hour). From 10 s before the fault, the primary also has 100 (MySQL) or 300 (MariaDB) sysbench transactions, or 15,000
+             Redis writes, a second.
              The names are arbiter, sentinel, mha, group-replication and orchestrator, which is not installed for you:
              set HA_ORCHESTRATOR to its absolute path. The fault pause stops the primary's host for 1 s. Prints the outage, the
              acknowledged writes lost and the time with two writers. Exits with 1 if a run fails or the arbiter breaks a guarantee.

@@ -32,9 +32,13 @@ final class ComparisonRun {
     private static final long SECOND_CLIENT_FIRST_ID = 100_000_000;
     private static final Duration PAUSE = Duration.ofSeconds(1);
 
-    /** The load beside the measured clients: about 60 % of what plain semi-sync, or Redis, can take on two cores. */
-    private static final int SYSBENCH_RATE = 300;
+    /**
+     * The load beside the measured clients, in transactions or writes a second. Two cores must carry it for all three
+     * servers: under more than the replicas can apply, the outage would depend on how long the load has run.
+     */
+    private static final int MYSQL_RATE = 100;
 
+    private static final int MARIADB_RATE = 300;
     private static final int REDIS_RATE = 15_000;
     private static final Duration LOAD_BEFORE_FAULT = Duration.ofSeconds(10);
 
@@ -102,7 +106,12 @@ final class ComparisonRun {
         ComparisonRun run = new ComparisonRun(testbed);
         long faultNanos;
         Host clientHost = run.cluster.topology().clientHost();
-        int rate = run.cluster.spec().engine().isSql() ? SYSBENCH_RATE : REDIS_RATE;
+        int rate = switch (run.cluster.spec().engine()) {
+            case MYSQL -> MYSQL_RATE;
+            case MARIADB -> MARIADB_RATE;
+            case REDIS -> REDIS_RATE;
+            case ELASTICSEARCH -> throw new IllegalArgumentException("The comparison has no load for Elasticsearch.");
+        };
         try (SteadyLoad load = new SteadyLoad(clientHost, run.oldPrimary, rate)) {
             // The replicas must not start with the backlog of the load's tables.
             clientHost.call(() -> {
