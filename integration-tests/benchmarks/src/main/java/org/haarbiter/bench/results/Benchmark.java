@@ -68,9 +68,8 @@ public record Benchmark(String name, String command) {
         String faults = "kill,power-loss,partition,pause" + (peer.equals("arbiter") ? ",hang" : "");
         String arguments =
                 "peers --engine %s --peer %s --settings %s --fault %s".formatted(engine, peer, settings, faults);
-        // The other rows have not been measured with a flush time yet.
-        boolean flushes = peer.equals("arbiter") || (engine.equals("redis") && settings.equals("defaults"));
-        return bench(String.join("-", engine, peer, settings), arguments + (flushes ? FLUSH : ""));
+        // The tuned rows have not been measured with a flush time yet.
+        return bench(String.join("-", engine, peer, settings), arguments + (settings.equals("defaults") ? FLUSH : ""));
     }
 
     private static Benchmark bench(String name, String arguments) {
