@@ -24,6 +24,7 @@ final class RedisChangeLog {
             "AUTH",
             "PING",
             "INFO",
+            "ROLE",
             "REPLCONF",
             "SUBSCRIBE",
             "CONFIG GET",

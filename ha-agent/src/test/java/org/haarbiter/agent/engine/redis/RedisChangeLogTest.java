@@ -18,6 +18,7 @@ class RedisChangeLogTest {
     void loginsAndProbesAreNotChanges() {
         assertThat(RedisChangeLog.describe(new String[] {"AUTH", "agent", "secret"}))
                 .isNull();
+        assertThat(RedisChangeLog.describe(new String[] {"ROLE"})).isNull();
         assertThat(RedisProbe.PROBE_COMMANDS).allMatch(command -> RedisChangeLog.describe(command) == null);
     }
 }
