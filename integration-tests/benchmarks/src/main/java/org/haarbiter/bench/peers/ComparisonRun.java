@@ -114,10 +114,7 @@ final class ComparisonRun {
         };
         try (SteadyLoad load = new SteadyLoad(clientHost, run.oldPrimary, rate)) {
             // The replicas must not start with the backlog of the load's tables.
-            clientHost.call(() -> {
-                run.cluster.servers().awaitReplicas(run.oldPrimary, MARKER_ID);
-                return true;
-            });
+            run.cluster.servers().awaitReplicas(run.oldPrimary, MARKER_ID);
             run.startClient(routes, clientHost, 1);
             if (fault == Fault.PARTITION) {
                 run.startClient(routes, run.oldHost, SECOND_CLIENT_FIRST_ID);

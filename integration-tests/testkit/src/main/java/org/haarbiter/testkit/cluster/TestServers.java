@@ -42,7 +42,10 @@ public final class TestServers {
     private final TestClusterSpec spec;
     private final TestTopology topology;
     private final TestDisks disks;
-    private final @Nullable TestCertificateAuthority authority;
+
+    /** Issues the servers' certificates; null if they have none. Only SQL servers get them. */
+    private final @Nullable TestCertificateAuthority serverAuthority;
+
     private final List<AutoCloseable> resources = new ArrayList<>();
 
     /** Feeds the Elasticsearch clusters. */
@@ -60,7 +63,7 @@ public final class TestServers {
             TestTopology topology,
             TestDisks disks,
             @Nullable TestCertificateAuthority authority) {
-        this.authority = authority;
+        this.serverAuthority = spec.engine().isSql() ? authority : null;
         this.spec = spec;
         this.topology = topology;
         this.disks = disks;
@@ -96,7 +99,7 @@ public final class TestServers {
      * that already has the right source.
      */
     private void verifySources() throws IOException {
-        if (authority == null || !spec.engine().isSql()) {
+        if (serverAuthority == null) {
             return;
         }
         String change = spec.engine() == TestClusterSpec.Engine.MYSQL
@@ -137,8 +140,7 @@ public final class TestServers {
     /** Writes a new ID to the main group's primary, and waits until all of its servers have that write. */
     public void awaitReplicas(DatabaseServer primary, long id) throws DataClient.Failure {
         DataClient client = dataClient();
-        int timeoutMillis = Math.toIntExact(MARKER_TIMEOUT.toMillis());
-        DataClient.Session session = client.connect(primary.address(), timeoutMillis, timeoutMillis);
+        DataClient.Session session = connectFromClientHost(client, primary);
         try {
             session.write(id);
         } finally {
@@ -148,6 +150,18 @@ public final class TestServers {
             Polling.await(server + " has caught up", CATCH_UP_TIMEOUT)
                     .pollInterval(Polling.backOff())
                     .until(() -> client.storedIds(server, id).contains(id));
+        }
+    }
+
+    private DataClient.Session connectFromClientHost(DataClient client, DatabaseServer server)
+            throws DataClient.Failure {
+        int timeoutMillis = Math.toIntExact(MARKER_TIMEOUT.toMillis());
+        try {
+            return topology.clientHost().call(() -> client.connect(server.address(), timeoutMillis, timeoutMillis));
+        } catch (DataClient.Failure e) {
+            throw e;
+        } catch (Exception e) {
+            throw new IllegalStateException("cannot connect to " + server + " from the clients' host", e);
         }
     }
 
@@ -191,9 +205,9 @@ public final class TestServers {
                 // Without persistence, nothing would be left to check after a power-off of all members.
                 lines.add("appendonly yes");
             }
-            if (authority != null && spec.engine().isSql()) {
+            if (serverAuthority != null) {
                 TlsDirectory files = tlsFiles(topology.memberName(i));
-                authority.writeServerFiles(files.path(), memberAddress(i).host());
+                serverAuthority.writeServerFiles(files.path(), memberAddress(i).host());
                 lines.addAll(
                         List.of("ssl_ca=" + files.ca(), "ssl_cert=" + files.certificate(), "ssl_key=" + files.key()));
                 if (spec.engine() == TestClusterSpec.Engine.MARIADB) {
