@@ -125,7 +125,9 @@ public final class TlsAcceptor implements AutoCloseable {
                 5,
                 TimeUnit.SECONDS,
                 new PriorityBlockingQueue<>(),
-                new DefaultThreadFactory(port + "-handshake", true));
+                new DefaultThreadFactory(port + "-handshake", true),
+                // Only a closed pool rejects a task. That connection ends with its handshake timeout or its event loop.
+                new ThreadPoolExecutor.DiscardPolicy());
         handshakePool.allowCoreThreadTimeOut(true);
     }
 
@@ -362,7 +364,7 @@ public final class TlsAcceptor implements AutoCloseable {
         }
     }
 
-    /** Stops the threads. Call after the connections' event loops have stopped. */
+    /** Stops the threads. Handshakes that are in progress do not complete. */
     @Override
     public void close() {
         acceptLoop.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();

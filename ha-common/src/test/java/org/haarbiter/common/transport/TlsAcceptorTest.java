@@ -1,6 +1,7 @@
 package org.haarbiter.common.transport;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.haarbiter.common.transport.RecordingLinkListener.HOST;
 import static org.haarbiter.common.transport.RecordingLinkListener.LONG_TIMEOUTS;
 import static org.haarbiter.common.transport.RecordingLinkListener.await;
@@ -18,6 +19,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executor;
 import javax.net.ssl.SSLSocket;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.net.FreeEndpoint;
@@ -88,6 +90,15 @@ class TlsAcceptorTest {
         socket.bind(new InetSocketAddress(InetAddress.getByName(localAddress), 0));
         socket.connect(new InetSocketAddress(endpoint.host(), endpoint.port()));
         return socket;
+    }
+
+    /** An agent closes its peer port before the event loop, on which a peer's handshake may still continue. */
+    @Test
+    void handshakeThatContinuesAfterTheCloseIsNoError() throws Exception {
+        LinkServer server = server(Ticker.SYSTEM);
+        Executor executor = server.handshakeExecutor(new EmbeddedChannel());
+        server.close();
+        assertThatNoException().isThrownBy(() -> executor.execute(() -> {}));
     }
 
     @Test
