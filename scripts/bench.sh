@@ -120,7 +120,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
   fleet      Runs masters with N groups (default 1,000) of 4 fake members that send real heartbeats. Prints each master's memory and
              CPU time, and the duration of hactl status and hactl group list.
   mass-failure
-             Starts N such groups at once (default 1,000), adds a master, upgrades everything, kills a tenth of the primaries within a
+             Starts N such groups (default 1,000), adds a master, upgrades everything, kills a tenth of the primaries within a
              second, and fails the leader's site. Prints the outages. Exits with 1 after an unnecessary switch or overlapping leases.
              FLEET OPTIONs: --profile fast|normal|wan; --heartbeat-interval-millis N, if this machine cannot sustain the profile's rate.
   dns-conformance
@@ -186,6 +186,9 @@ prepare_packages() {
     -Drpm.skip -Dcyclonedx.skip -Dflatten.skip -Dmaven.source.skip -Dmaven.javadoc.skip
   exec 9>&-
 }
+
+# For a process that stands in for the agents of many hosts. Only the C2 compiler uses the CPU's instructions for TLS.
+fleet_java_flags='-Xmx2g -XX:+UseG1GC'
 
 flush_millis=1
 [[ ! " $* " =~ \ (--work[\ =]|--baseline[\ =]containers) ]] || flush_millis=0
@@ -311,7 +314,7 @@ case $command in
     need_build_tools
     "$home/scripts/install-servers.sh" mariadb bind >&2
     build
-    run_java benchmarks org.haarbiter.bench.SiteLossBench "$@"
+    java_flags=$fleet_java_flags run_java benchmarks org.haarbiter.bench.SiteLossBench "$@"
     ;;
   survive)
     need_build_tools
@@ -322,14 +325,14 @@ case $command in
   mass-failure)
     need_build_tools
     build
-    run_java benchmarks org.haarbiter.bench.MassFailureBench "$@"
+    java_flags=$fleet_java_flags run_java benchmarks org.haarbiter.bench.MassFailureBench "$@"
     ;;
   fleet)
     need_build_tools
     build
     # It queries the masters' heap sizes.
     export HA_ARBITER_JAVA_OPTIONS="${HA_ARBITER_JAVA_OPTIONS:-} -XX:-DisableAttachMechanism"
-    run_java benchmarks org.haarbiter.bench.FleetBench "$@"
+    java_flags=$fleet_java_flags run_java benchmarks org.haarbiter.bench.FleetBench "$@"
     ;;
   dns-conformance)
     need_build_tools

@@ -177,13 +177,14 @@ public final class AgentNode implements AutoCloseable {
                 null);
     }
 
-    /** Creates and starts an agent without TLS and watchdog that {@linkplain LinkLoop#share shares} a loop's thread. */
+    /** Creates and starts an agent without a watchdog that {@linkplain LinkLoop#share shares} a loop's thread. */
     public static AgentNode onSharedLoop(
             MemberIdentity identity,
             Engine engine,
             Timing timing,
             java.nio.file.Path stateDirectory,
             List<HostPort> masterAddresses,
+            TlsContext tls,
             LinkLoop loop)
             throws IOException {
         return new AgentNode(
@@ -192,7 +193,7 @@ public final class AgentNode implements AutoCloseable {
                 timing,
                 0,
                 stateDirectory,
-                new MasterLinks(masterAddresses, timing, null, loop.share()),
+                new MasterLinks(masterAddresses, timing, tls, loop.share()),
                 WatchdogReporter.none(),
                 null);
     }

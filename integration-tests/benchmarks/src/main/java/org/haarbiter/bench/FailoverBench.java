@@ -193,12 +193,7 @@ public final class FailoverBench implements Callable<Integer> {
         }
         if (watchers > 0) {
             allSeries.add(measure((cluster, series) -> {
-                try (PollingClients pollers = new PollingClients(
-                        cluster.masters().names().stream()
-                                .map(cluster.masters()::adminAddress)
-                                .toList(),
-                        TestCluster.GROUP,
-                        watchers)) {
+                try (PollingClients pollers = new PollingClients(cluster.api(), TestCluster.GROUP, watchers)) {
                     runWithArbiter(cluster, series, " and " + watchers + " watchers");
                     System.out.println("the watchers got " + pollers.responses() + " responses");
                 }

@@ -14,7 +14,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.testkit.Checkout;
-import org.haarbiter.testkit.cluster.ArbiterApi;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.Distribution;
 import org.haarbiter.testkit.cluster.FakeFleet;
@@ -115,8 +114,8 @@ public final class FleetBench implements Callable<Integer> {
             values.put("heartbeat_ms", fleet.timing.heartbeatIntervalMillis());
             values.put("adopted_s", adoptedSeconds);
             values.put("masters", measureMasters(fleet));
-            values.put("status_ms", timeHactl(fleet.api, "status"));
-            values.put("group_list_ms", timeHactl(fleet.api, "group", "list"));
+            values.put("status_ms", timeHactl(fleet, "status"));
+            values.put("group_list_ms", timeHactl(fleet, "group", "list"));
             if (watchers > 0) {
                 measureWithWatchers(fleet);
             }
@@ -142,8 +141,7 @@ public final class FleetBench implements Callable<Integer> {
         int group = 0;
         for (int round = 0; round < ROUNDS; round++) {
             for (int level = 0; level < watcherCounts.length; level++) {
-                try (PollingClients pollers =
-                        new PollingClients(fleet.adminAddresses(), "g0000", watcherCounts[level])) {
+                try (PollingClients pollers = new PollingClients(fleet.api, "g0000", watcherCounts[level])) {
                     TimeUnit.SECONDS.sleep(2);
                     readSeconds[level] -= fleet.metric(1, READ_SECONDS);
                     long startNanos = System.nanoTime();
@@ -242,13 +240,13 @@ public final class FleetBench implements Callable<Integer> {
     }
 
     /** Measures the wall-clock time of a hactl command, including JVM startup. */
-    private Distribution timeHactl(ArbiterApi api, String... arguments) throws IOException, InterruptedException {
+    private Distribution timeHactl(LargeFleet fleet, String... arguments) throws IOException, InterruptedException {
         double[] millis = new double[runs];
         for (int run = 0; run < runs; run++) {
             List<String> command = new ArrayList<>(List.of(Checkout.launcher("hactl")));
             command.addAll(List.of(arguments));
             ProcessBuilder builder = new ProcessBuilder(command);
-            builder.environment().put("HA_MASTERS", api.addresses());
+            builder.environment().putAll(fleet.hactlEnvironment());
             // The JVM flags under test apply to the masters only.
             builder.environment().remove("HA_ARBITER_JAVA_OPTIONS");
             long startNanos = System.nanoTime();

@@ -55,8 +55,8 @@ public final class SiteLossBench implements Callable<Integer> {
         Logger.getLogger("").setLevel(Level.SEVERE);
         SiteLossScenario.Outcome outcome =
                 SiteLossScenario.run(groups, WorkDirectories.createTemporary("ha-arbiter-bench-"), profile, "");
-        System.out.println(
-                "conditions: profile " + profile + ", probes on, first failover of new processes, servers in memory");
+        System.out.println("conditions: profile " + profile
+                + ", TLS, probes on, first failover of new processes, servers in memory");
         outcome.messages().forEach(message -> System.out.println("the leader reported: " + message));
         Distribution writeRecovery = Distribution.of(
                 outcome.writeMillis().stream().mapToDouble(Double::doubleValue).toArray());

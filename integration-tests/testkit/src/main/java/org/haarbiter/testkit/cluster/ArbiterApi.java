@@ -8,6 +8,7 @@ import java.net.HttpURLConnection;
 import java.net.URI;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -31,6 +32,7 @@ import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.master.admin.AdminServer;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.Polling;
@@ -79,6 +81,18 @@ public final class ArbiterApi {
     /** The masters' addresses, in the format of {@code HA_MASTERS}. */
     public String addresses() {
         return masters.stream().map(HostPort::toString).collect(Collectors.joining(","));
+    }
+
+    /** The variables with which {@code hactl} reaches the masters, given an admin's files if they have TLS. */
+    Map<String, String> hactlEnvironment(@Nullable TlsDirectory adminFiles) {
+        if (adminFiles == null) {
+            return Map.of("HA_MASTERS", addresses());
+        }
+        return Map.of(
+                "HA_MASTERS", addresses(),
+                "HA_CA", adminFiles.ca().toString(),
+                "HA_CERT", adminFiles.certificate().toString(),
+                "HA_KEY", adminFiles.key().toString());
     }
 
     /** The URL of each master's status. */
@@ -368,7 +382,13 @@ public final class ArbiterApi {
         }
     }
 
-    private HttpURLConnection open(HostPort master, String path) throws IOException {
+    /** The addresses of the masters' admin listeners. */
+    List<HostPort> masters() {
+        return masters;
+    }
+
+    /** Prepares an authenticated request that follows no redirect. It is sent from the calling thread's host. */
+    HttpURLConnection open(HostPort master, String path) throws IOException {
         HttpURLConnection connection =
                 (HttpURLConnection) URI.create((login == null ? "http://" : "https://") + master + path)
                         .toURL()

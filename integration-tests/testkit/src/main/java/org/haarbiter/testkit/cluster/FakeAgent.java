@@ -9,6 +9,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PeerLeaseResponse;
@@ -29,6 +30,7 @@ import org.haarbiter.common.model.report.VirtualIpStatus;
 import org.haarbiter.common.model.report.WatchdogStatus;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.transport.LinkClient;
 import org.haarbiter.common.transport.LinkClientListener;
 import org.haarbiter.common.transport.LinkLoop;
@@ -84,9 +86,10 @@ public final class FakeAgent implements LinkClientListener {
     private final int replicas;
     private final List<HostPort> masters;
     private final LinkSettings settings;
+    private final @Nullable TlsContext tls;
     private final LinkLoop loop;
     private final long[] sentNanos = new long[SEND_TIME_SLOTS];
-    private List<LinkClient> links = List.of();
+    private volatile List<LinkClient> links = List.of();
     private long session;
     private int boots = 1;
     private @Nullable HostPort source;
@@ -122,6 +125,7 @@ public final class FakeAgent implements LinkClientListener {
             GroupState groupState,
             List<HostPort> masters,
             Timing timing,
+            Function<MemberReport.Identity, @Nullable TlsContext> certificates,
             LinkLoop loop) {
         this.groupState = groupState;
         List<String> sites = List.of("north", "south", "west");
@@ -138,6 +142,7 @@ public final class FakeAgent implements LinkClientListener {
         this.replicas = members - 1;
         this.masters = masters;
         this.settings = LinkSettings.of(timing);
+        this.tls = certificates.apply(identity);
         this.loop = loop;
     }
 
@@ -166,9 +171,15 @@ public final class FakeAgent implements LinkClientListener {
         lastReport = null;
         links = masters.stream()
                 .map(master ->
-                        new LinkClient(master, "master", null, names -> null, settings, loop, Ticker.SYSTEM, this))
+                        new LinkClient(master, "master", tls, names -> null, settings, loop, Ticker.SYSTEM, this))
                 .toList();
         links.forEach(LinkClient::start);
+    }
+
+    /** Whether every master has responded. Any thread may call this. */
+    boolean isConnected() {
+        List<LinkClient> current = links;
+        return !current.isEmpty() && current.stream().allMatch(LinkClient::connected);
     }
 
     /** Simulates a graceful agent shutdown. The server keeps running. */

@@ -11,13 +11,18 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 import java.util.stream.IntStream;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.report.MemberReport;
 import org.haarbiter.common.settings.Timing;
+import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.transport.LinkClient;
 import org.haarbiter.common.transport.LinkLoop;
+import org.haarbiter.testkit.Polling;
+import org.jspecify.annotations.Nullable;
 
 /** Simulates thousands of members in this process, each with its own connection to every master. */
 public final class FakeFleet implements AutoCloseable {
@@ -25,6 +30,8 @@ public final class FakeFleet implements AutoCloseable {
 
     /** The number of groups that connect from one address. Masters accept 2,000 agents from one address. */
     private static final int GROUPS_PER_ADDRESS = 400;
+
+    private static final int CONNECTING_GROUPS = 3;
 
     /** The interval between heartbeat batches. One timer per member would take CPU time from the masters. */
     private static final int SLOT_MILLIS = 10;
@@ -40,8 +47,17 @@ public final class FakeFleet implements AutoCloseable {
     private final List<FakeAgent.GroupState> groupStates = new ArrayList<>();
     private final Timing timing;
 
-    /** Creates the fleet without connecting yet. */
+    /** Creates a fleet without TLS, and does not connect yet. */
     public FakeFleet(int groups, List<HostPort> masters, Timing timing) throws UnknownHostException {
+        this(groups, masters, timing, member -> null);
+    }
+
+    FakeFleet(
+            int groups,
+            List<HostPort> masters,
+            Timing timing,
+            Function<MemberReport.Identity, @Nullable TlsContext> certificates)
+            throws UnknownHostException {
         LINK_LOGGER.setLevel(Level.SEVERE);
         this.timing = timing;
         for (int group = 0; group < groups; group++) {
@@ -50,8 +66,8 @@ public final class FakeFleet implements AutoCloseable {
             }
             groupStates.add(new FakeAgent.GroupState());
             for (int number = 1; number <= MEMBERS; number++) {
-                members.add(
-                        new FakeAgent(group, number, MEMBERS, groupStates.get(group), masters, timing, loop(group)));
+                members.add(new FakeAgent(
+                        group, number, MEMBERS, groupStates.get(group), masters, timing, certificates, loop(group)));
             }
         }
     }
@@ -64,8 +80,27 @@ public final class FakeFleet implements AutoCloseable {
         return members.subList(group * MEMBERS, (group + 1) * MEMBERS);
     }
 
-    /** Starts all members in the background, staggered over one heartbeat interval. */
+    /**
+     * Starts all members, and waits until they are connected. Only a few groups connect at a time, because a member
+     * whose TLS handshake is late would miss its group's automatic adoption.
+     */
     public void start() {
+        scheduleHeartbeats();
+        for (int first = 0; first < groupStates.size(); first += CONNECTING_GROUPS) {
+            int end = Math.min(groupStates.size(), first + CONNECTING_GROUPS);
+            for (int group = first; group < end; group++) {
+                List<FakeAgent> agents = membersOf(group);
+                loop(group).executor().execute(() -> agents.forEach(FakeAgent::start));
+            }
+            List<FakeAgent> connecting = members.subList(first * MEMBERS, end * MEMBERS);
+            Polling.await(FakeAgent.name(first) + " and the next groups are connected", TestCluster.START_TIMEOUT)
+                    .pollInterval(Duration.ofMillis(SLOT_MILLIS))
+                    .until(() -> connecting.stream().allMatch(FakeAgent::isConnected));
+        }
+    }
+
+    /** Staggers the members' heartbeats over one interval. */
+    private void scheduleHeartbeats() {
         int slots = timing.heartbeatIntervalMillis() / SLOT_MILLIS;
         int membersPerAddress = MEMBERS * GROUPS_PER_ADDRESS;
         for (int first = 0; first < members.size(); first += membersPerAddress) {
@@ -76,10 +111,8 @@ public final class FakeFleet implements AutoCloseable {
                         .toList();
                 var thread = loop(first / MEMBERS).executor();
                 long millis = (long) slot * SLOT_MILLIS;
-                var unusedStart = thread.schedule(() -> batch.forEach(FakeAgent::start), millis, TimeUnit.MILLISECONDS);
                 // Not scheduled at a fixed rate, which would send delayed heartbeats in a burst.
-                var unusedHeartbeats =
-                        thread.schedule(() -> sendHeartbeats(batch, thread), millis + 1, TimeUnit.MILLISECONDS);
+                var unused = thread.schedule(() -> sendHeartbeats(batch, thread), millis, TimeUnit.MILLISECONDS);
             }
         }
     }

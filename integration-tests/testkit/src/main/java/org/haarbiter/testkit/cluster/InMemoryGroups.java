@@ -15,6 +15,7 @@ import org.haarbiter.agent.engine.memory.MemoryServer;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.common.transport.LinkLoop;
+import org.haarbiter.testkit.Polling;
 
 /**
  * Additional groups for a test cluster, more than this machine could run database servers for. The agents and their
@@ -50,7 +51,7 @@ final class InMemoryGroups implements AutoCloseable {
 
     private final LinkLoop south = new LinkLoop();
 
-    /** Starts the shards. Does not wait for the masters to adopt them. */
+    /** Starts the shards, in a cluster with TLS. Does not wait for the masters to adopt them. */
     InMemoryGroups(TestCluster cluster, int count, Timing timing) throws IOException {
         enlargeFutexTable();
         for (int i = 1; i <= count; i++) {
@@ -65,21 +66,34 @@ final class InMemoryGroups implements AutoCloseable {
                 }
                 shard.servers().add(server);
                 Path stateDir = cluster.spec().workDir().resolve("shards").resolve(name + "-" + member);
+                MemberIdentity identity = new MemberIdentity(
+                        name,
+                        name + "-" + member,
+                        member == 1 ? "north" : "south",
+                        server.address(),
+                        new HostPort(server.address().host(), 17_401),
+                        true);
                 shard.agents()
                         .add(AgentNode.onSharedLoop(
-                                new MemberIdentity(
-                                        name,
-                                        name + "-" + member,
-                                        member == 1 ? "north" : "south",
-                                        server.address(),
-                                        new HostPort(server.address().host(), 17_401),
-                                        true),
+                                identity,
                                 new MemoryEngine(fleet, server),
                                 timing,
                                 stateDir,
                                 cluster.masters().agentListenerAddresses(),
+                                cluster.authority()
+                                        .createAgentContext(
+                                                stateDir,
+                                                name,
+                                                identity.member(),
+                                                server.address().host()),
                                 member == 1 ? north : south));
             }
+            // A member whose TLS handshake waits behind many others would miss its group's automatic adoption.
+            Polling.await("the agents of " + name + " are connected", TestCluster.START_TIMEOUT)
+                    .pollInterval(Polling.backOff())
+                    .until(() -> shard.agents().stream()
+                            .allMatch(agent ->
+                                    agent.mastersConnected() == cluster.spec().masters()));
         }
     }
 

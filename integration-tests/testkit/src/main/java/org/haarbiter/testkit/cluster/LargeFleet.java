@@ -3,7 +3,6 @@ package org.haarbiter.testkit.cluster;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.HttpURLConnection;
-import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -31,7 +30,7 @@ import org.haarbiter.testkit.dns.DnsQuery;
 import picocli.CommandLine.Option;
 
 /**
- * Real masters with embedded DNS servers, and a {@link FakeFleet} that connects to them over the network. Not
+ * Real masters with embedded DNS servers, and a {@link FakeFleet} that connects to them with TLS. Not
  * thread-safe.
  */
 public final class LargeFleet implements AutoCloseable {
@@ -85,6 +84,8 @@ public final class LargeFleet implements AutoCloseable {
     private final LoopbackMasters masters;
     private final Map<Integer, ChildProcess> processes = new TreeMap<>();
     private final String settings;
+    private final TestCertificateAuthority authority =
+            new TestCertificateAuthority(LoopbackMasters.CLUSTER, TestCertificateAuthority.YEAR);
 
     /** Starts the masters and waits for a leader. Does not start the members. */
     public LargeFleet(int groups, int masterCount, Options options) throws IOException, InterruptedException {
@@ -93,18 +94,29 @@ public final class LargeFleet implements AutoCloseable {
         this.workDir = WorkDirectories.createTemporary("ha-arbiter-fleet-");
         this.timing = SettingsReader.file(Files.writeString(workDir.resolve("timing.yaml"), options.settings()))
                 .read(root -> Timing.read(root.section("timing")));
-        this.settings = options.settings();
+        this.settings = options.settings() + TestCertificateAuthority.ACCESS_SETTING;
         this.masters = new LoopbackMasters(workDir, masterCount);
-        this.api = new ArbiterApi(masters.addresses(LoopbackMasters.ADMIN_PORT), Host.local());
-        this.members = new FakeFleet(groups, masters.addresses(LoopbackMasters.AGENT_PORT), timing);
+        this.api = new ArbiterApi(
+                masters.addresses(LoopbackMasters.ADMIN_PORT),
+                Host.local(),
+                new ArbiterApi.Login(authority.adminSockets(), null));
+        this.members = new FakeFleet(
+                groups,
+                masters.addresses(LoopbackMasters.AGENT_PORT),
+                timing,
+                member -> authority.createAgentContext(
+                        workDir.resolve("agents"),
+                        member.group(),
+                        member.member(),
+                        member.address().host()));
         for (int number = 1; number <= masterCount; number++) {
-            processes.put(number, masters.start(number, settings));
+            restart(number, "");
         }
         await("a leader is elected", () -> api.status() != null);
     }
 
     /**
-     * Starts all members at once, and returns the seconds until every group is adopted, healthy and published in DNS.
+     * Starts all members, and returns the seconds until every group is adopted, healthy and published in DNS.
      */
     public double start() throws IOException, InterruptedException {
         long startNanos = System.nanoTime();
@@ -147,8 +159,9 @@ public final class LargeFleet implements AutoCloseable {
         return Objects.requireNonNull(processes.get(number), "no such master");
     }
 
-    public List<HostPort> adminAddresses() {
-        return masters.addresses(LoopbackMasters.ADMIN_PORT);
+    /** The variables with which {@code hactl} reaches the masters as an admin. */
+    public Map<String, String> hactlEnvironment() throws IOException {
+        return api.hactlEnvironment(authority.writeAdminFiles(workDir.resolve("admin")));
     }
 
     public static HostPort adminAddress(int number) {
@@ -162,7 +175,10 @@ public final class LargeFleet implements AutoCloseable {
     /** Starts a master, after stopping it gracefully if it is running. */
     public void restart(int number, String extraSettings) throws IOException {
         stop(number);
-        processes.put(number, masters.start(number, settings + extraSettings));
+        String name = "m" + number;
+        String tls = authority.prepare(
+                new DaemonSetup.Daemon(true, name, Host.local(), LoopbackMasters.host(number), workDir.resolve(name)));
+        processes.put(number, masters.start(number, settings + tls + extraSettings));
     }
 
     public void stop(int number) throws IOException {
@@ -221,8 +237,7 @@ public final class LargeFleet implements AutoCloseable {
 
     /** The raw response body of a GET request to a master's admin API, without decompression. */
     public byte[] get(int number, String path, String encoding) throws IOException {
-        HttpURLConnection connection = (HttpURLConnection)
-                URI.create("http://" + adminAddress(number) + path).toURL().openConnection();
+        HttpURLConnection connection = api.open(adminAddress(number), path);
         connection.setRequestProperty("Accept-Encoding", encoding);
         connection.setConnectTimeout(5_000);
         connection.setReadTimeout(5_000);

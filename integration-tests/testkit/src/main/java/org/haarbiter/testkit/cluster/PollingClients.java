@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.HttpURLConnection;
-import java.net.URI;
 import java.util.List;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -20,12 +19,14 @@ public final class PollingClients implements AutoCloseable {
     private static final int TIMEOUT_MILLIS = 5_000;
     private static final List<String> HACTL_PATHS = List.of("/v1/status");
 
+    private final ArbiterApi api;
     private final ScheduledExecutorService executor;
     private final AtomicLong responses = new AtomicLong();
     private final AtomicLong failures = new AtomicLong();
 
     /** Starts the clients, staggered over the first second and assigned to the masters round-robin. */
-    public PollingClients(List<HostPort> masters, String group, int count) {
+    public PollingClients(ArbiterApi api, String group, int count) {
+        this.api = api;
         this.executor = Executors.newScheduledThreadPool(count);
         List<String> consolePaths = List.of(
                 "/v1/status",
@@ -33,17 +34,16 @@ public final class PollingClients implements AutoCloseable {
                 "/v1/groups/" + group + "/why",
                 "/v1/log?group=" + group + "&limit=10");
         for (int i = 0; i < count; i++) {
-            String master = "http://" + masters.get(i % masters.size());
+            HostPort master = api.masters().get(i % api.masters().size());
             List<String> paths = i % 2 == 0 ? consolePaths : HACTL_PATHS;
             var unused = executor.scheduleAtFixedRate(
-                    () -> paths.forEach(path -> poll(master + path)), 1_000L * i / count, 1_000, TimeUnit.MILLISECONDS);
+                    () -> paths.forEach(path -> poll(master, path)), 1_000L * i / count, 1_000, TimeUnit.MILLISECONDS);
         }
     }
 
-    private void poll(String url) {
+    private void poll(HostPort master, String path) {
         try {
-            HttpURLConnection connection =
-                    (HttpURLConnection) URI.create(url).toURL().openConnection();
+            HttpURLConnection connection = api.open(master, path);
             connection.setRequestProperty("X-HA-Proxy", "1");
             connection.setRequestProperty("Accept-Encoding", "gzip");
             connection.setConnectTimeout(TIMEOUT_MILLIS);

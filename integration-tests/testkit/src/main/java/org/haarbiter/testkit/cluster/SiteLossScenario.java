@@ -52,7 +52,8 @@ public final class SiteLossScenario {
     public static Outcome run(int groups, Path workDir, String profile, String masterSettings)
             throws IOException, SQLException, InterruptedException, ExecutionException {
         TestClusterSpec spec = new TestClusterSpec(
-                TestClusterSpec.Engine.MARIADB, 2, workDir, false, 3, profile, "lossless", masterSettings);
+                        TestClusterSpec.Engine.MARIADB, 2, workDir, false, 3, profile, "lossless", masterSettings)
+                .withTls(true);
         // The replicas' probes are on, as shipped. On loopback the lost hosts still answer them, so they cost CPU time
         // without shortening the detection.
         Timing timing = SettingsReader.text("timing", "profile: " + profile).read(Timing::read);

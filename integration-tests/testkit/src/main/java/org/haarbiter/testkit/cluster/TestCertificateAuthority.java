@@ -29,8 +29,11 @@ import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
 import org.bouncycastle.operator.OperatorCreationException;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 import org.haarbiter.common.join.JoinToken;
+import org.haarbiter.common.tls.IdentityRules;
 import org.haarbiter.common.tls.Pem;
+import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsDirectory;
+import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.master.pki.CertificateAuthority;
 
 /** A company CA for the masters, agents and SQL servers of a {@link TestCluster}. Its keys are P-256. Thread-safe. */
@@ -45,15 +48,27 @@ public final class TestCertificateAuthority implements DaemonSetup {
 
     private static final X500Principal CA = new X500Principal("CN=test CA");
 
+    static {
+        // Each TLS context encrypts its key in a key store in memory. The default of 10,000 rounds would take minutes
+        // for a fleet of agents in one process.
+        System.setProperty("keystore.pkcs12.keyPbeIterationCount", "1");
+    }
+
     private final SecureRandom random = new SecureRandom();
     private final KeyPair caKeys = newKeys();
     private final X509Certificate ca = issue(CA, caKeys, YEAR);
     private final String clusterSecret = JoinToken.randomHex(32);
+    private final String cluster;
     private final Duration lifetime;
     private final SSLSocketFactory adminSockets;
 
-    /** Creates a CA whose certificates for masters and agents have this lifetime. */
+    /** Creates a CA for a {@link TestCluster}, whose certificates for masters and agents have this lifetime. */
     public TestCertificateAuthority(Duration lifetime) throws IOException {
+        this(TestCluster.CLUSTER_ID, lifetime);
+    }
+
+    TestCertificateAuthority(String cluster, Duration lifetime) throws IOException {
+        this.cluster = cluster;
         this.lifetime = lifetime;
         KeyPair keys = newKeys();
         adminSockets = ((JdkSslContext) SslContextBuilder.forClient()
@@ -74,7 +89,7 @@ public final class TestCertificateAuthority implements DaemonSetup {
     @Override
     public String prepare(Daemon daemon) throws IOException {
         TlsDirectory files = createDirectory(daemon.directory().resolve("tls"));
-        files.write(files.path().resolve("revoked"), "");
+        createRevocationFile(files);
         if (daemon.master()) {
             files.write(files.path().resolve(CertificateAuthority.SECRET_FILE), clusterSecret);
         }
@@ -84,18 +99,49 @@ public final class TestCertificateAuthority implements DaemonSetup {
 
     /** Replaces the key and the certificate of a prepared process. */
     public void renew(Daemon daemon) throws IOException {
-        String identity = "ha-arbiter://" + TestCluster.CLUSTER_ID
-                + (daemon.master() ? "/master/" : "/agent/" + TestCluster.GROUP + "/") + daemon.name();
+        writeIdentity(
+                new TlsDirectory(daemon.directory().resolve("tls")),
+                daemon.master() ? "master" : "agent/" + TestCluster.GROUP,
+                daemon.name(),
+                daemon.address());
+    }
+
+    /** Loads a new certificate for an agent that runs in this process. Its files are written below the directory. */
+    TlsContext createAgentContext(Path directory, String group, String member, String address) {
+        try {
+            TlsDirectory files = createDirectory(directory.resolve(member));
+            writeIdentity(files, "agent/" + group, member, address);
+            return TlsContext.load(new TlsSettings(
+                    files.certificate(),
+                    files.key(),
+                    files.ca(),
+                    true,
+                    IdentityRules.DEFAULTS,
+                    createRevocationFile(files)));
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot write the TLS files of " + member + " into " + directory, e);
+        }
+    }
+
+    /** Without this file, a process reports its TLS settings as weak. */
+    private static Path createRevocationFile(TlsDirectory files) throws IOException {
+        Path file = files.path().resolve("revoked");
+        files.write(file, "");
+        return file;
+    }
+
+    private void writeIdentity(TlsDirectory files, String role, String name, String address) throws IOException {
+        String identity = "ha-arbiter://" + cluster + "/" + role + "/" + name;
         KeyPair keys = newKeys();
         write(
-                new TlsDirectory(daemon.directory().resolve("tls")),
+                files,
                 keys,
                 issue(
-                        new X500Principal("CN=" + daemon.name()),
+                        new X500Principal("CN=" + name),
                         keys,
                         lifetime,
                         new GeneralName(GeneralName.uniformResourceIdentifier, identity),
-                        new GeneralName(GeneralName.iPAddress, daemon.address())));
+                        new GeneralName(GeneralName.iPAddress, address)));
     }
 
     /** Writes the files of an admin into a directory, and returns them. */

@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -57,15 +58,15 @@ public final class TestCluster implements AutoCloseable {
     private final TestServers servers;
     private final TestAgents agents;
 
-    /** Null unless the specification has TLS. */
+    // Both are null unless the specification has TLS.
+    private final @Nullable TestCertificateAuthority authority;
     private final @Nullable TlsDirectory adminFiles;
 
     private TestCluster(TestClusterSpec spec, TestTopology topology, DaemonSetup additions) throws IOException {
         if (spec.tls() && !additions.equals(DaemonSetup.NONE)) {
             throw new IllegalArgumentException("A cluster with TLS cannot have another DaemonSetup.");
         }
-        TestCertificateAuthority authority =
-                spec.tls() ? new TestCertificateAuthority(TestCertificateAuthority.YEAR) : null;
+        this.authority = spec.tls() ? new TestCertificateAuthority(TestCertificateAuthority.YEAR) : null;
         DaemonSetup setup = authority == null ? additions : authority;
         this.adminFiles = authority == null
                 ? null
@@ -197,6 +198,11 @@ public final class TestCluster implements AutoCloseable {
         return spec;
     }
 
+    /** The CA of all certificates. Throws unless the specification has TLS. */
+    TestCertificateAuthority authority() {
+        return Objects.requireNonNull(authority, "The cluster has no TLS.");
+    }
+
     /** False for a cluster without masters and agents. */
     public boolean hasArbiter() {
         return !masters.names().isEmpty();
@@ -239,14 +245,7 @@ public final class TestCluster implements AutoCloseable {
 
     /** The variables with which {@code hactl} reaches the masters as an admin. */
     Map<String, String> hactlEnvironment() {
-        if (adminFiles == null) {
-            return Map.of("HA_MASTERS", api().addresses());
-        }
-        return Map.of(
-                "HA_MASTERS", api().addresses(),
-                "HA_CA", adminFiles.ca().toString(),
-                "HA_CERT", adminFiles.certificate().toString(),
-                "HA_KEY", adminFiles.key().toString());
+        return api().hactlEnvironment(adminFiles);
     }
 
     /**
