@@ -31,18 +31,19 @@ public record Benchmark(String name, String command) {
             peer("redis", "sentinel", "tuned-min-replicas"));
 
     /** The rows of the table of throughput. */
-    public static final List<Benchmark> OVERHEAD = forEngines("overhead", "mysql", "mariadb", "redis");
+    public static final List<Benchmark> OVERHEAD = forEachEngine("overhead");
 
     /** The parts of the table of the harm test. */
-    public static final List<Benchmark> HARM = forEngines("harm", "mysql", "mariadb", "redis");
+    public static final List<Benchmark> HARM = forEachEngine("harm");
 
     public static final Benchmark DEMO = new Benchmark("demo", "scripts/demo.sh");
-    public static final Benchmark APPLICATIONS =
-            bench("applications", "applications --fault switchover,power-loss --route dns,vip,haproxy,ha-client");
-    public static final Benchmark SURVIVE = bench("survive", "survive --delays 2 --seconds 4 --leader-site north");
-    public static final Benchmark SITE = bench("site", "site --groups 250");
+    public static final Benchmark APPLICATIONS = bench(
+            "applications", "applications --fault switchover,power-loss --route dns,vip,haproxy,ha-client" + FLUSH);
+    public static final Benchmark SURVIVE =
+            bench("survive", "survive --delays 2 --seconds 4 --leader-site north" + FLUSH);
+    public static final Benchmark SITE = bench("site", "site --groups 100" + FLUSH);
     public static final Benchmark INSTALLED = bench("installed", "installed");
-    public static final Benchmark FLEET = bench("fleet", "fleet --groups 1000 --seconds 15 --runs 1");
+    public static final Benchmark FLEET = bench("fleet", "fleet --groups 500 --seconds 15 --runs 1" + FLUSH);
     public static final Benchmark MEMBER_CAPACITY = bench("member-capacity", "member --members 1000000 --seconds 30");
 
     /** All, in the order in which each round runs them. */
@@ -57,8 +58,8 @@ public record Benchmark(String name, String command) {
                 .toList();
     }
 
-    private static List<Benchmark> forEngines(String benchmark, String... engines) {
-        return Stream.of(engines)
+    private static List<Benchmark> forEachEngine(String benchmark) {
+        return Stream.of("mysql", "mariadb", "redis")
                 .map(engine -> bench(engine + "-" + benchmark, benchmark + " --engine " + engine + FLUSH))
                 .toList();
     }
@@ -68,8 +69,7 @@ public record Benchmark(String name, String command) {
         String faults = "kill,power-loss,partition,pause" + (peer.equals("arbiter") ? ",hang" : "");
         String arguments =
                 "peers --engine %s --peer %s --settings %s --fault %s".formatted(engine, peer, settings, faults);
-        // The tuned rows have not been measured with a flush time yet.
-        return bench(String.join("-", engine, peer, settings), arguments + (settings.equals("defaults") ? FLUSH : ""));
+        return bench(String.join("-", engine, peer, settings), arguments + FLUSH);
     }
 
     private static Benchmark bench(String name, String arguments) {

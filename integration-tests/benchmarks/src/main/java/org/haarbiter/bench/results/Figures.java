@@ -37,36 +37,14 @@ public final class Figures {
         List<Benchmark> own = Benchmark.DEFAULTS.stream()
                 .filter(row -> series(row).option("--peer").equals("arbiter"))
                 .toList();
-        List<List<String>> rows = new ArrayList<>();
-        for (Benchmark benchmark : own) {
-            Series row = series(benchmark);
-            Series overhead = Benchmark.OVERHEAD.stream()
-                    .map(this::series)
-                    .filter(runs -> runs.option("--engine").equals(row.option("--engine")))
-                    .findFirst()
-                    .orElseThrow();
-            List<String> cells = new ArrayList<>(List.of(row.servers(), shareOfControl(overhead)));
-            for (String fault : List.of("kill", "power-loss", "partition", "hang", "pause")) {
-                cells.add(row.median("/0/" + fault + "/outageMillis", Series::seconds) + sideEffects(row, fault));
-            }
-            rows.add(cells);
-        }
+        String demo = "`%s` kills MySQL without that load, TLS or flush time. Its outage is %s."
+                .formatted(Benchmark.DEMO.command(), series(Benchmark.DEMO).times("/outage_ms"));
         return Map.of(
                 "figures",
-                table(
-                                List.of(
-                                        "servers",
-                                        "throughput",
-                                        "outage: `kill -9`",
-                                        "power loss",
-                                        "partition",
-                                        "hung server",
-                                        "1 s pause"),
-                                rows)
+                summary(own)
                         + source("scripts/bench.sh overhead", Benchmark.OVERHEAD)
                         + source("scripts/bench.sh peers", own).stripLeading()
-                        + "\n`" + Benchmark.DEMO.command() + "` kills MySQL without that load, TLS or flush time. Its"
-                        + " outage is " + series(Benchmark.DEMO).times("/outage_ms") + ".\n");
+                        + "\n" + demo + "\n");
     }
 
     /** For the page of benchmarks. */
@@ -96,7 +74,7 @@ public final class Figures {
                                         usage("the agent of a replica", idle, "/agent of the replica"),
                                         usage("the leader of three masters, with one group", idle, "/leader"),
                                         usage(
-                                                "a single master, with 1,000 groups of 4 fake members",
+                                                "a single master, with 500 groups of 4 fake members",
                                                 fleet,
                                                 "/masters/m1")))
                         + source(Benchmark.INSTALLED)
@@ -141,6 +119,38 @@ public final class Figures {
 
     private Series series(Benchmark benchmark) {
         return Series.of(results, benchmark);
+    }
+
+    /** The throughput and the outages of each engine, given the arbiter's rows of the comparison. */
+    private String summary(List<Benchmark> benchmarks) {
+        List<List<String>> rows = new ArrayList<>();
+        for (Benchmark benchmark : benchmarks) {
+            Series row = series(benchmark);
+            List<String> cells =
+                    new ArrayList<>(List.of(row.servers(), shareOfControl(overhead(row.option("--engine")))));
+            for (String fault : List.of("kill", "power-loss", "partition", "hang", "pause")) {
+                cells.add(row.median("/0/" + fault + "/outageMillis", Series::seconds) + sideEffects(row, fault));
+            }
+            rows.add(cells);
+        }
+        return table(
+                List.of(
+                        "servers",
+                        "throughput",
+                        "outage: `kill -9`",
+                        "power loss",
+                        "partition",
+                        "hung server",
+                        "1 s pause"),
+                rows);
+    }
+
+    private Series overhead(String engine) {
+        return Benchmark.OVERHEAD.stream()
+                .map(this::series)
+                .filter(runs -> runs.option("--engine").equals(engine))
+                .findFirst()
+                .orElseThrow();
     }
 
     private String throughput() {

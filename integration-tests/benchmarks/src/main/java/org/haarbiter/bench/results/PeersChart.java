@@ -35,11 +35,7 @@ final class PeersChart {
             chart.bar(12 + 90 * i, y + 11, 12, i, Figures.FAILURES.get(i));
         }
         chart.text(290, y + 19, "", "Median outage and worst loss of three runs. " + source);
-        chart.text(
-                290,
-                y + 34,
-                "",
-                "orchestrator and MHA have semi-sync, and no fencing script. The tuned peers had less load, and no flush time.");
+        chart.text(290, y + 34, "", "orchestrator and MHA have semi-sync, and no fencing script.");
         return """
                 <svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="sans-serif" font-size="10.5" fill="#1f2328">
                 <title>Outage, acknowledged writes lost and the cost of a 1 s pause, by failover system</title>
