@@ -92,8 +92,8 @@ spec:
         - name: master
           image: ha-arbiter/master:1.0.0-rc.2
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
-          # No CPU limit: a throttled leader causes elections.
-          resources: {requests: {cpu: 500m, memory: 1Gi}, limits: {memory: 1Gi}}
+          # No CPU limit: a throttled leader causes elections. The memory limit leaves room beside a heap of 1 GB.
+          resources: {requests: {cpu: 500m, memory: 1Gi}, limits: {memory: 1536Mi}}
           startupProbe: {httpGet: {path: /health, port: 7301, scheme: HTTPS}, periodSeconds: 2, failureThreshold: 90}
           livenessProbe: {httpGet: {path: /health, port: 7301, scheme: HTTPS}, periodSeconds: 5, timeoutSeconds: 4}
           volumeMounts:
