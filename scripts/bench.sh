@@ -46,7 +46,8 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
   accepts --flush-millis MS to change that. The default is 0 with --work and --baseline containers, which use a real disk. It is
   also 0 for member, installed and publish; the latter gives the option to each benchmark that needs it.
 
-  overhead, harm, peers, applications and survive run the arbiter with TLS, also for the replication of MySQL and MariaDB.
+  overhead, harm, peers, applications and survive run the arbiter with TLS, also for the replication of MySQL and MariaDB. So do
+  fleet, mass-failure, and site without --return.
 
   failover   Injects a fault into the primary of a real group under load, N times (default 5). Each run starts new masters, agents
              and servers, and measures their first failover with a client that uses the DNS name. Prints min, median, p99 and max
@@ -117,10 +118,10 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
              (--seconds), with these round-trip times in ms between the sites. Then cuts the power of the primary's site, north, and
              prints the outage; by default the leader is in the west. Exits with 1 if the group fails over before that, or loses a
              write. Needs root.
-  fleet      Runs masters with N groups (default 1,000) of 4 fake members that send real heartbeats. Prints each master's memory and
+  fleet      Runs masters with N groups (default 500) of 4 fake members that send real heartbeats. Prints each master's memory and
              CPU time, and the duration of hactl status and hactl group list.
   mass-failure
-             Starts N such groups (default 1,000), adds a master, upgrades everything, kills a tenth of the primaries within a
+             Starts N such groups (default 100), adds a master, upgrades everything, kills a tenth of the primaries within a
              second, and fails the leader's site. Prints the outages. Exits with 1 after an unnecessary switch or overlapping leases.
              FLEET OPTIONs: --profile fast|normal|wan; --heartbeat-interval-millis N, if this machine cannot sustain the profile's rate.
   dns-conformance

@@ -46,14 +46,14 @@ public final class FleetBench implements Callable<Integer> {
 
     @Option(
             names = "--groups",
-            defaultValue = "1000",
+            defaultValue = "500",
             description = "number of groups of 4 members (default: ${DEFAULT-VALUE})")
-    private int groups = 1000;
+    private int groups = 500;
 
     @Option(
             names = "--masters",
             defaultValue = "1",
-            description = "1 or 3; three with 1,000 groups need four CPUs (default: ${DEFAULT-VALUE})")
+            description = "1 or 3; three with 500 groups need more than two CPUs (default: ${DEFAULT-VALUE})")
     private int masters = 1;
 
     @Mixin

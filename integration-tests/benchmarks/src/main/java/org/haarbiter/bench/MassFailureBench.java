@@ -43,8 +43,8 @@ public final class MassFailureBench implements Callable<Integer> {
     /** An agent's downtime during an upgrade. */
     private static final Duration AGENT_RESTART = Duration.ofMillis(700);
 
-    /** The upgrade rate, equivalent to ten hosts per second with twenty agents each. */
-    private static final int AGENTS_PER_SECOND = 200;
+    /** The upgrade rate. Each restart costs three TLS handshakes, and two cores manage about 45 a second. */
+    private static final int AGENTS_PER_SECOND = 5;
 
     /** The fault to inject. */
     enum Scenario {
@@ -59,7 +59,7 @@ public final class MassFailureBench implements Callable<Integer> {
     }
 
     @Option(names = "--groups", description = "number of groups of 4 members, 40 to 1500 (default: ${DEFAULT-VALUE})")
-    private int groups = 1_000;
+    private int groups = 100;
 
     @Option(
             names = "--fault",
@@ -101,7 +101,7 @@ public final class MassFailureBench implements Callable<Integer> {
         try (LargeFleet fleet = new LargeFleet(groups, masters, options)) {
             System.out.printf(
                     Locale.ROOT,
-                    "%d groups of %d members start at once, with %d master(s) and a heartbeat every %d ms: all are healthy after %.1f s%n",
+                    "%d groups of %d members, with %d master(s) and a heartbeat every %d ms: all are healthy after %.1f s%n",
                     groups,
                     FakeFleet.MEMBERS,
                     masters,

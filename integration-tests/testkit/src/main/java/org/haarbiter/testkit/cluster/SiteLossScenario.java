@@ -86,8 +86,8 @@ public final class SiteLossScenario {
     }
 
     /**
-     * Switches a group back to its first member if it has failed over during startup. Agents can miss heartbeats when
-     * many start at once.
+     * Switches a group back to its first member if it has failed over during startup. Agents can miss heartbeats while
+     * others start.
      */
     private static void failBack(TestCluster cluster, String group) throws IOException {
         GroupView view = cluster.api().group(group);
