@@ -51,15 +51,7 @@ public final class SystemdContainer implements AutoCloseable {
      */
     public SystemdContainer(Path workDir, Path image, String... options) throws IOException, InterruptedException {
         this.tmpfs = Files.createDirectories(workDir.resolve("memory"));
-        PackageRoot.runChecked("mount", "-t", "tmpfs", "-o", TMPFS_SIZE, "tmpfs", tmpfs.toString());
-        Path upper = Files.createDirectories(tmpfs.resolve("upper"));
-        Path scratch = Files.createDirectories(tmpfs.resolve("scratch"));
-        this.root = Files.createDirectories(tmpfs.resolve("root"));
-        String layers = "lowerdir=" + image + ",upperdir=" + upper + ",workdir=" + scratch;
-        PackageRoot.runChecked("mount", "-t", "overlay", "overlay", "-o", layers, root.toString());
-        clear(root.resolve("etc/systemd/system/multi-user.target.wants"));
-        // This file would keep packages from starting their services.
-        Files.deleteIfExists(root.resolve("usr/sbin/policy-rc.d"));
+        this.root = tmpfs.resolve("root");
         this.workDir = workDir;
         this.command = new ArrayList<>(List.of(
                 "systemd-nspawn",
@@ -81,11 +73,18 @@ public final class SystemdContainer implements AutoCloseable {
             // The systemd of Debian 13 does not boot with cgroup v1, which this machine may use.
             command.addAll(0, List.of("env", "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1"));
         }
-        createControlGroups();
-        for (Path group : controlGroups) {
-            command.addAll(0, List.of("sh", "-c", "echo $$ >\"$0/cgroup.procs\" && exec \"$@\"", group.toString()));
+        PackageRoot.runChecked("mount", "-t", "tmpfs", "-o", TMPFS_SIZE, "tmpfs", tmpfs.toString());
+        try {
+            mountRoot(image);
+            createControlGroups();
+            for (Path group : controlGroups) {
+                command.addAll(0, List.of("sh", "-c", "echo $$ >\"$0/cgroup.procs\" && exec \"$@\"", group.toString()));
+            }
+            this.container = start();
+        } catch (IOException | RuntimeException | AssertionError e) {
+            release();
+            throw e;
         }
-        this.container = start();
         try {
             this.initPid = awaitInit();
             awaitBooted();
@@ -93,6 +92,23 @@ public final class SystemdContainer implements AutoCloseable {
             close();
             throw e;
         }
+    }
+
+    private void mountRoot(Path image) throws IOException, InterruptedException {
+        Path upper = Files.createDirectories(tmpfs.resolve("upper"));
+        Path scratch = Files.createDirectories(tmpfs.resolve("scratch"));
+        Files.createDirectories(root);
+        String layers = "lowerdir=" + image + ",upperdir=" + upper + ",workdir=" + scratch;
+        PackageRoot.runChecked("mount", "-t", "overlay", "overlay", "-o", layers, root.toString());
+        clear(root.resolve("etc/systemd/system/multi-user.target.wants"));
+        // This file would keep packages from starting their services.
+        Files.deleteIfExists(root.resolve("usr/sbin/policy-rc.d"));
+    }
+
+    /** Removes the mounts and control groups. A lazy unmount includes the overlay below the tmpfs. */
+    private void release() throws IOException, InterruptedException {
+        PackageRoot.runChecked("umount", "--lazy", tmpfs.toString());
+        deleteControlGroups();
     }
 
     private Process start() throws IOException {
@@ -293,9 +309,7 @@ public final class SystemdContainer implements AutoCloseable {
         container.destroyForcibly();
         try {
             container.waitFor();
-            PackageRoot.runChecked("umount", "--lazy", root.toString());
-            PackageRoot.runChecked("umount", "--lazy", tmpfs.toString());
-            deleteControlGroups();
+            release();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } catch (InterruptedException e) {
