@@ -51,6 +51,26 @@ class MemoryArbiterTest {
                 () -> arbiter.server("a").payloads().containsAll(acknowledged));
     }
 
+    /** A SQL engine records that epoch with its cancelled commits, by which the leader recognises a stale record. */
+    @Test
+    void engineKnowsTheLastEpochInWhichItWasThePrimary() throws Exception {
+        assertThat(arbiter.awaitPrimary()).isEqualTo("a");
+        List<String> acknowledged = write("a", 1);
+        long firstEpoch = arbiter.group().epoch();
+        arbiter.server("a").kill();
+        String newPrimary = arbiter.awaitPrimary("a");
+        acknowledged.addAll(write(newPrimary, 1));
+        arbiter.server("a").restart();
+        arbiter.await(
+                "the old primary to replicate",
+                () -> arbiter.server("a").payloads().containsAll(acknowledged));
+
+        assertThat(arbiter.server("a").primaryEpoch()).isEqualTo(firstEpoch);
+        assertThat(arbiter.server(newPrimary).primaryEpoch())
+                .isGreaterThan(firstEpoch)
+                .isEqualTo(arbiter.group().epoch());
+    }
+
     @Test
     void leaderExportsProblemsWithoutAnyStatusRequest() {
         arbiter.awaitPrimary();

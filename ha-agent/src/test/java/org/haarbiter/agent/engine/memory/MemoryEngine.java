@@ -52,6 +52,11 @@ public final class MemoryEngine implements Engine {
     }
 
     @Override
+    public void markPrimary(long epoch) {
+        server.primaryEpoch = epoch;
+    }
+
+    @Override
     public Observation observe(Duration timeout) {
         return monitor.observe(System.nanoTime() + timeout.toNanos());
     }

@@ -30,6 +30,7 @@ public final class MemoryServer {
     boolean receiving;
     boolean sendsAcks;
     int requiredAcks;
+    volatile long primaryEpoch;
     private @Nullable HostPort source;
 
     MemoryServer(MemoryFleet fleet, HostPort address, int number) {
@@ -41,6 +42,11 @@ public final class MemoryServer {
     /** The server's address. */
     public HostPort address() {
         return address;
+    }
+
+    /** The last epoch that the agent has given to {@link MemoryEngine#markPrimary}; 0 if none. */
+    public long primaryEpoch() {
+        return primaryEpoch;
     }
 
     /** The server's permanent identity. */
