@@ -1,6 +1,7 @@
 package org.haarbiter.common.transport;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.haarbiter.common.transport.RecordingLinkListener.HOST;
 import static org.haarbiter.common.transport.RecordingLinkListener.LONG_TIMEOUTS;
@@ -13,6 +14,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketException;
+import java.net.SocketTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -23,6 +25,7 @@ import java.util.concurrent.Executor;
 import javax.net.ssl.SSLSocket;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.net.FreeEndpoint;
+import org.haarbiter.common.protocol.WireLimits;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.tls.PeerVerifier;
 import org.haarbiter.common.tls.TestCa;
@@ -99,6 +102,24 @@ class TlsAcceptorTest {
         Executor executor = server.handshakeExecutor(new EmbeddedChannel());
         server.close();
         assertThatNoException().isThrownBy(() -> executor.execute(() -> {}));
+    }
+
+    @Test
+    void handshakeThatContinuesAfterTheCloseTimesOut() throws Exception {
+        LinkSettings shortHandshake =
+                new LinkSettings(1_000, 60_000, 2_000, 60_000, 100, 100, 1_000, 1_000, WireLimits.MAX_FRAME_BYTES);
+        Socket socket;
+        LinkServer server = new LinkServer(endpoint, masterTls, shortHandshake, loop, Ticker.SYSTEM, master);
+        try (server) {
+            server.start();
+            socket = connectUnauthenticated(HOST);
+            await("the connection is accepted", () -> server.connections() == 1);
+        }
+        try (SSLSocket tls = (SSLSocket) TlsContext.trustingContext(trustedCa)
+                .getSocketFactory()
+                .createSocket(socket, HOST, endpoint.port(), true)) {
+            assertThatIOException().isThrownBy(tls::startHandshake).isNotInstanceOf(SocketTimeoutException.class);
+        }
     }
 
     @Test
