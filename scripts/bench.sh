@@ -189,7 +189,8 @@ prepare_packages() {
 }
 
 # For a process that stands in for the agents of many hosts. Only the C2 compiler uses the CPU's instructions for TLS.
-fleet_java_flags='-Xmx2g -XX:+UseG1GC'
+# Each agent's TLS context encrypts its key in memory. With the default of 10,000 rounds, a fleet would take minutes.
+fleet_java_flags='-Xmx2g -XX:+UseG1GC -Dkeystore.pkcs12.keyPbeIterationCount=1'
 
 flush_millis=1
 [[ ! " $* " =~ \ (--work[\ =]|--baseline[\ =]containers) ]] || flush_millis=0

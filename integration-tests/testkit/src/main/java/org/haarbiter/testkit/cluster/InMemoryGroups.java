@@ -82,7 +82,7 @@ final class InMemoryGroups implements AutoCloseable {
                                 cluster.masters().agentListenerAddresses(),
                                 cluster.authority()
                                         .createAgentContext(
-                                                stateDir,
+                                                stateDir.resolve("tls"),
                                                 name,
                                                 identity.member(),
                                                 server.address().host()),

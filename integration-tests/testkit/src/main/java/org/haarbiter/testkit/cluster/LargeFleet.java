@@ -24,6 +24,7 @@ import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.SettingsReader;
 import org.haarbiter.common.settings.Timing;
+import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.dns.DnsQuery;
@@ -84,6 +85,7 @@ public final class LargeFleet implements AutoCloseable {
     private final LoopbackMasters masters;
     private final Map<Integer, ChildProcess> processes = new TreeMap<>();
     private final String settings;
+    private final TlsDirectory adminFiles;
     private final TestCertificateAuthority authority =
             new TestCertificateAuthority(LoopbackMasters.CLUSTER, TestCertificateAuthority.YEAR);
 
@@ -95,6 +97,7 @@ public final class LargeFleet implements AutoCloseable {
         this.timing = SettingsReader.file(Files.writeString(workDir.resolve("timing.yaml"), options.settings()))
                 .read(root -> Timing.read(root.section("timing")));
         this.settings = options.settings() + TestCertificateAuthority.ACCESS_SETTING;
+        this.adminFiles = authority.writeAdminFiles(workDir.resolve("admin"));
         this.masters = new LoopbackMasters(workDir, masterCount);
         this.api = new ArbiterApi(
                 masters.addresses(LoopbackMasters.ADMIN_PORT),
@@ -105,7 +108,7 @@ public final class LargeFleet implements AutoCloseable {
                 masters.addresses(LoopbackMasters.AGENT_PORT),
                 timing,
                 member -> authority.createAgentContext(
-                        workDir.resolve("agents"),
+                        workDir.resolve("agents").resolve(member.member()),
                         member.group(),
                         member.member(),
                         member.address().host()));
@@ -160,8 +163,8 @@ public final class LargeFleet implements AutoCloseable {
     }
 
     /** The variables with which {@code hactl} reaches the masters as an admin. */
-    public Map<String, String> hactlEnvironment() throws IOException {
-        return api.hactlEnvironment(authority.writeAdminFiles(workDir.resolve("admin")));
+    public Map<String, String> hactlEnvironment() {
+        return api.hactlEnvironment(adminFiles);
     }
 
     public static HostPort adminAddress(int number) {

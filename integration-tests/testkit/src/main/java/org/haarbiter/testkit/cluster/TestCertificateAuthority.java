@@ -48,12 +48,6 @@ public final class TestCertificateAuthority implements DaemonSetup {
 
     private static final X500Principal CA = new X500Principal("CN=test CA");
 
-    static {
-        // Each TLS context encrypts its key in a key store in memory. The default of 10,000 rounds would take minutes
-        // for a fleet of agents in one process.
-        System.setProperty("keystore.pkcs12.keyPbeIterationCount", "1");
-    }
-
     private final SecureRandom random = new SecureRandom();
     private final KeyPair caKeys = newKeys();
     private final X509Certificate ca = issue(CA, caKeys, YEAR);
@@ -106,10 +100,10 @@ public final class TestCertificateAuthority implements DaemonSetup {
                 daemon.address());
     }
 
-    /** Loads a new certificate for an agent that runs in this process. Its files are written below the directory. */
+    /** Loads a new certificate for an agent that runs in this process. Its files are written into the directory. */
     TlsContext createAgentContext(Path directory, String group, String member, String address) {
         try {
-            TlsDirectory files = createDirectory(directory.resolve(member));
+            TlsDirectory files = createDirectory(directory);
             writeIdentity(files, "agent/" + group, member, address);
             return TlsContext.load(new TlsSettings(
                     files.certificate(),
