@@ -43,7 +43,7 @@ public final class MassFailureBench implements Callable<Integer> {
     /** An agent's downtime during an upgrade. */
     private static final Duration AGENT_RESTART = Duration.ofMillis(700);
 
-    /** The upgrade rate. Each restart costs three TLS handshakes, and two cores manage about 45 a second. */
+    /** The upgrade rate. Each restart costs three TLS handshakes, and two cores manage about 40 a second. */
     private static final int AGENTS_PER_SECOND = 5;
 
     /** The fault to inject. */

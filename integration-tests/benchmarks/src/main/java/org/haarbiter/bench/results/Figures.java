@@ -74,7 +74,8 @@ public final class Figures {
                                         usage("the agent of a replica", idle, "/agent of the replica"),
                                         usage("the leader of three masters, with one group", idle, "/leader"),
                                         usage(
-                                                "a single master, with 500 groups of 4 fake members",
+                                                "a single master, with " + fleet.option("--groups")
+                                                        + " groups of 4 fake members",
                                                 fleet,
                                                 "/masters/m1")))
                         + source(Benchmark.INSTALLED)
