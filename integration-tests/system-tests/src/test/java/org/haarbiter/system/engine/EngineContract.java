@@ -613,8 +613,26 @@ abstract class EngineContract<S extends DatabaseServer> {
     @Tag("gate")
     void primaryFencedWithWaitingCommitsCanBePromotedAgain() throws Exception {
         startLosslessGroup(2);
-        EngineNode<S> primary = nodes.get(0);
-        EngineNode<S> replica = nodes.get(1);
+        verifyPromotionAfterFence(nodes.get(0), nodes.get(1));
+    }
+
+    /** The lease can expire before the promotion is finished, while the old source is still configured. */
+    @Test
+    void newPrimaryFencedWithWaitingCommitsCanBePromotedAgain() throws Exception {
+        startLosslessGroup(3);
+        EngineNode<S> primary = nodes.get(1);
+        EngineNode<S> replica = nodes.get(2);
+        fence(nodes.get(0));
+        primary.engine.seal(EngineNode.TIMEOUT);
+        primary.engine.promote(new PromoteRequest(1, "", requiredAcks()), () -> true, EngineNode.TIMEOUT);
+        replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+        awaitReplicating(replica, primary);
+        primary.await("a sync replica", obs -> obs.syncReplicas() == 1);
+        verifyPromotionAfterFence(primary, replica);
+        primary.engine.finishPromotion(EngineNode.TIMEOUT);
+    }
+
+    private void verifyPromotionAfterFence(EngineNode<S> primary, EngineNode<S> replica) throws Exception {
         try (ConcurrentWriters<S> writers = new ConcurrentWriters<>(primary, 8, 1).awaitAcknowledged(100)) {
             blockCommits(writers, primary, replica);
             fence(primary);

@@ -54,9 +54,7 @@ final class MysqlPromoter {
         boolean hasReplicas = status != null && status.hasEnoughSyncReplicas(request.requiredAcks());
         if (!hasReplicas || !observer.hasApplied(request.targetPosition())) {
             applier.startLogAndAwaitApplied(
-                    hasReplicas || waitingCommits.exist(status, deadline)
-                            ? SqlQueries.NO_OP
-                            : SqlQueries.NEW_BINARY_LOG,
+                    hasReplicas || waitingCommits.mayExist(deadline) ? SqlQueries.NO_OP : SqlQueries.NEW_BINARY_LOG,
                     request.targetPosition(),
                     deadline);
         }

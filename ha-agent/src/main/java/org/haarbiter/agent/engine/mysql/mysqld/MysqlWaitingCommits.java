@@ -10,11 +10,13 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.mysql.ServerStarter;
 import org.haarbiter.agent.engine.mysql.SqlComponents;
 import org.haarbiter.agent.engine.mysql.SqlObserver;
+import org.haarbiter.agent.engine.mysql.checks.SemiSyncPlugins;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.FenceRunner;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
@@ -68,6 +70,7 @@ final class MysqlWaitingCommits implements ShutdownGuard.WaitingCommits {
     /** How long disabling semi-sync may take before the ack receiver thread is assumed to be asleep. */
     private static final Duration ACK_RECEIVER_EXIT_WAIT = Duration.ofMillis(20);
 
+    private static final String IS_ENABLED = "SELECT @@global.rpl_semi_sync_source_enabled";
     private static final String DISABLE_SEMI_SYNC = "SET GLOBAL rpl_semi_sync_source_enabled=0";
 
     /** In ms: 49 days. */
@@ -236,15 +239,17 @@ final class MysqlWaitingCommits implements ShutdownGuard.WaitingCommits {
     // Offline mode.
 
     /**
-     * True if commits still wait for acks on a fenced primary. Rotating the binary log would wait for them, and they
-     * wait for replicas that cannot connect until offline mode is off.
+     * True if semi-sync is on, as on a fenced primary. A rotation of the binary log would then wait for any unfinished
+     * commit, and the commit for replicas that cannot connect until offline mode is off.
+     *
+     * <p>Asks the server, because the last status may be older than the promotion that turned semi-sync on. The number
+     * of waiting commits would not do: it omits those that are still being flushed.
      */
-    boolean exist(@Nullable ReplicaStatus status, Deadline deadline) throws EngineException {
-        return (status == null || status.source() == null)
-                && observer.queryReplication("checking for waiting commits", deadline)
-                                .semiSync()
-                                .waitingCommits()
-                        > 0;
+    boolean mayExist(Deadline deadline) throws EngineException {
+        SemiSyncPlugins plugins = statusReader.plugins();
+        return plugins.sourceLoaded()
+                && commands.run("checking for waiting commits", Query.value(plugins.translate(IS_ENABLED)), deadline)
+                        .equals("1");
     }
 
     /**
