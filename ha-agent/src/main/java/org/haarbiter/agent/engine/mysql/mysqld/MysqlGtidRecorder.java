@@ -27,7 +27,7 @@ final class MysqlGtidRecorder {
 
     /** The GTIDs that are committed or being committed. A commit moves from the first variable to the second. */
     private static final Query<MysqlGtidSet> USED = Query.select("@@global.gtid_owned", "@@global.gtid_executed")
-            .map(row -> MysqlGtidSet.parse(row.text("@@global.gtid_owned").replaceAll("#\\d+", ""))
+            .map(row -> MysqlQueries.parseOwnedGtids(row.text("@@global.gtid_owned"))
                     .union(MysqlGtidSet.parse(row.text("@@global.gtid_executed"))));
 
     private final LocalServer local;

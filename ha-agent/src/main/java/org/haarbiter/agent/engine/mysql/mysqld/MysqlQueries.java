@@ -3,11 +3,13 @@ package org.haarbiter.agent.engine.mysql.mysqld;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BiFunction;
+import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.mysql.checks.SemiSyncPlugins;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaConnectionReader;
+import org.haarbiter.common.model.position.MysqlGtidSet;
 
 /** The statements and queries of MySQL's commands, each query with the type of its result. */
 final class MysqlQueries {
@@ -82,7 +84,21 @@ final class MysqlQueries {
     /** A constant, so that the JVM does not link it during a failover. */
     private static final BiFunction<String, String, GtidWait> TO_GTID_WAIT = GtidWait::of;
 
+    /** A UUID may begin with digits too, so only the length of its first group shows where the thread ID ends. */
+    private static final Pattern OWNER_BEFORE_UUID = Pattern.compile("#\\d+?(?=\\p{XDigit}{8}-)");
+
+    private static final Pattern OWNER = Pattern.compile("#\\d+");
+
     private MysqlQueries() {}
+
+    /**
+     * Parses a value of {@code @@global.gtid_owned}. The server follows each number with its owner's thread ID, and
+     * puts nothing between that and the next UUID: {@code UUID:7#12:8#15UUID:tag:3#9}. Seen on MySQL 8.0.33 and 9.7.4.
+     */
+    static MysqlGtidSet parseOwnedGtids(String owned) {
+        String separated = OWNER_BEFORE_UUID.matcher(owned).replaceAll(",");
+        return MysqlGtidSet.parse(OWNER.matcher(separated).replaceAll(""));
+    }
 
     /** True if a replication statement has failed because the channel has no source. */
     static boolean isNotReplicaError(MysqlException e) {

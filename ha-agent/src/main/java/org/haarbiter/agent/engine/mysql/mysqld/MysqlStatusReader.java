@@ -46,8 +46,6 @@ final class MysqlStatusReader implements StatusReader {
      */
     private static final long UNLIMITED_TIMEOUT_MILLIS = 3_600_000;
 
-    private static final Pattern OWNER_THREAD = Pattern.compile("#\\d+");
-
     /**
      * The applier has no error number for a file that it cannot open. The texts are those of {@code Binlog_read_error}.
      */
@@ -93,15 +91,14 @@ final class MysqlStatusReader implements StatusReader {
     }
 
     /**
-     * The server's own GTIDs in a value of {@code gtid_owned}, such as {@code UUID:7#12:8#15}. It assigns those when it
-     * writes a commit to the binary log. An applier owns the others from the start of a transaction, and may roll it
-     * back.
+     * The server's own GTIDs in a value of {@code gtid_owned}. It assigns those when it writes a commit to the binary
+     * log. An applier owns the others from the start of a transaction, and may roll it back.
      */
     private static String ownCommits(String owned, String serverUuid) {
         if (!owned.contains(serverUuid)) {
             return "";
         }
-        return MysqlGtidSet.parse(OWNER_THREAD.matcher(owned).replaceAll(""))
+        return MysqlQueries.parseOwnedGtids(owned)
                 .guaranteedPart(List.of(serverUuid), MysqlGtidSet.parse(""))
                 .toString();
     }
