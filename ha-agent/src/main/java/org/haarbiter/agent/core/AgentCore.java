@@ -71,6 +71,9 @@ public final class AgentCore {
      */
     private @Nullable Observation failedObservation;
 
+    /** The agent's own error in its latest probe; null if that probe produced an observation. */
+    private @Nullable Problem probeError;
+
     private @Nullable Goal goal;
     private EpochStamp stamp;
     private String exitedInstance = "";
@@ -158,12 +161,22 @@ public final class AgentCore {
 
     // The server.
 
+    /** Reports a probe that has failed inside the agent. That says nothing about the server, so no state changes. */
+    public void onProbeError(String error) {
+        probeError = Problem.warning(
+                ProblemCode.AGENT_COMMAND_FAILED,
+                "The server's reported state is outdated, because of an internal error in the agent's probe: " + error
+                        + ".",
+                "Report this as a bug, with the agent's log.");
+    }
+
     /**
      * Processes the result of a probe.
      *
      * @param startNanos when the probe started; it may not reflect later events
      */
     public void onObservation(Observation observation, long startNanos) {
+        probeError = null;
         if (observation.instance().isEmpty()) {
             // The observation identifies no process, so there is no restart or exit to detect and no target for
             // commands.
@@ -925,6 +938,9 @@ public final class AgentCore {
         Problem failure = reconciler.failure();
         if (failure != null) {
             problems.add(failure);
+        }
+        if (probeError != null) {
+            problems.add(probeError);
         }
         problems.addAll(reconciler.drifts(clock.nanos()));
         problems.addAll(requester.rejections());

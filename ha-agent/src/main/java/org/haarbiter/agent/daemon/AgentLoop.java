@@ -586,6 +586,8 @@ public final class AgentLoop implements AutoCloseable {
             return engine.observe(Duration.ofMillis(timing.probeTimeoutMillis()));
         } catch (RuntimeException e) {
             LOG.error("server probe failed", e);
+            String error = ErrorText.of(e);
+            post(() -> core.onProbeError(error));
             return null;
         }
     }
