@@ -895,6 +895,11 @@ abstract class MariadbContract extends SqlContract {
     }
 
     @Override
+    void lockForBackup(Connection session) throws SQLException {
+        session.createStatement().execute("BACKUP STAGE START");
+    }
+
+    @Override
     List<String> setDelaySql(int seconds) {
         return List.of("STOP SLAVE", "CHANGE MASTER TO MASTER_DELAY=" + seconds, "START SLAVE");
     }

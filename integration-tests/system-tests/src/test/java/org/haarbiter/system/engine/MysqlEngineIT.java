@@ -511,6 +511,11 @@ class MysqlEngineIT extends SqlContract {
     }
 
     @Override
+    void lockForBackup(Connection session) throws SQLException {
+        session.createStatement().execute("LOCK INSTANCE FOR BACKUP");
+    }
+
+    @Override
     boolean detectsUnsavedSettings() {
         return false;
     }

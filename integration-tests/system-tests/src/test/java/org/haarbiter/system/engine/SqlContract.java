@@ -2,6 +2,7 @@ package org.haarbiter.system.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.mysql.cj.jdbc.MysqlDataSource;
 import com.zaxxer.hikari.HikariDataSource;
@@ -860,6 +861,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
 
     /**
      * An operator can request this promotion. The seal has stopped the receiver thread, and the relay log must survive.
+     * A delayed replica is a common place for backups, so one is running.
      */
     @Test
     void promotedDelayedReplicaAppliesBacklogAndRunsEvents() throws Exception {
@@ -891,10 +893,18 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         Observation sealed = replica.probe();
         assertThat(rows(replica)).doesNotContain(2L);
 
-        replica.engine.promote(new PromoteRequest(2, sealed.received(), 0), () -> true, EngineNode.TIMEOUT);
-
-        assertThat(rows(replica)).contains(1L, 2L, 3L, 4L, 5L);
-        replica.engine.finishPromotion(EngineNode.TIMEOUT);
+        Throwable unfinished;
+        try (Connection backup = replica.server.connectAsRoot()) {
+            lockForBackup(backup);
+            replica.engine.promote(new PromoteRequest(2, sealed.received(), 0), () -> true, EngineNode.TIMEOUT);
+            assertThat(rows(replica)).contains(1L, 2L, 3L, 4L, 5L);
+            unfinished = catchThrowable(() -> replica.engine.finishPromotion(EngineNode.TIMEOUT));
+        }
+        // Like an agent, repeat the step only if it has failed.
+        if (unfinished != null) {
+            assertThat(unfinished).hasMessage("enabling events: a backup holds the instance lock");
+            replica.engine.finishPromotion(EngineNode.TIMEOUT);
+        }
         replica.write(6);
         String before = replica.server.queryAsRoot("SELECT COUNT(*) FROM app.ticks");
         replica.await(
@@ -1931,13 +1941,20 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         primary.engine.finishPromotion(EngineNode.TIMEOUT);
         primary.await("the channel has resumed", obs -> rows(replica).containsAll(Set.of(1L, 2L)));
 
-        fence(primary);
-        external.write(3);
-        replica.engine.follow(new FollowRequest(external.server.address(), false), EngineNode.TIMEOUT);
-        replica.await("the source has sent the row", obs -> rows(replica).contains(3L));
-        primary.engine.seal(EngineNode.TIMEOUT);
-        assertThat(rows(primary)).containsExactlyInAnyOrder(1L, 2L);
+        try (Connection backup = primary.server.connectAsRoot()) {
+            lockForBackup(backup);
+            fence(primary);
+            external.write(3);
+            replica.engine.follow(new FollowRequest(external.server.address(), false), EngineNode.TIMEOUT);
+            replica.await("the source has sent the row", obs -> rows(replica).contains(3L));
+            primary.engine.seal(EngineNode.TIMEOUT);
+            assertThat(rows(primary)).containsExactlyInAnyOrder(1L, 2L);
+            assertThat(primary.probe().waitingMillis()).as("no commit waits").isLessThanOrEqualTo(0);
+        }
     }
+
+    /** Takes the lock that a physical backup holds while it copies the data. */
+    abstract void lockForBackup(Connection session) throws SQLException;
 
     private static void verifyReplicates(EngineNode<SqlServer> from, EngineNode<SqlServer> to, long id)
             throws ClientException {

@@ -6,6 +6,7 @@ import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlAccounts;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
@@ -46,8 +47,14 @@ public final class EventScheduler {
     /**
      * Enables the events that ran on the previous primary, if events are managed. An event that cannot be enabled is
      * skipped, and {@link #checkEvents} reports it.
+     *
+     * @param lockedForBackup tells whether a backup blocks DDL; null if no backup does so for long. Each attempt would
+     *     otherwise wait for the lock, and delay the agent's other commands for hours
+     * @throws EngineException if a retry may succeed, as after a backup has released its lock
      */
-    public static void enable(CommandRunner commands, RunningEvents running, Deadline deadline) throws EngineException {
+    public static void enable(
+            CommandRunner commands, RunningEvents running, @Nullable Query<Boolean> lockedForBackup, Deadline deadline)
+            throws EngineException {
         if (!running.isManaged()) {
             return;
         }
@@ -57,10 +64,13 @@ public final class EventScheduler {
             if (!running.runs(events, i)) {
                 continue;
             }
+            if (lockedForBackup != null && commands.run(OPERATION, lockedForBackup, deadline)) {
+                throw new EngineException(OPERATION + ": a backup holds the instance lock");
+            }
             try {
                 commands.tryRun(alterSql(events, i, "ENABLE"), deadline);
             } catch (MysqlException e) {
-                if (e.kind() != MysqlException.Kind.REJECTED) {
+                if (e.kind() != MysqlException.Kind.REJECTED || e.code() == MysqlException.LOCK_WAIT_TIMEOUT) {
                     throw commands.failure(OPERATION, e);
                 }
                 LOG.warn("enabling event {}.{}: {}", events.text(i, 0), events.text(i, 1), e.getMessage());

@@ -28,6 +28,9 @@ public final class MysqlException extends Exception {
     /** The server's error code for a statement that needs an open binary log. */
     public static final int NO_BINARY_LOGGING = 1381;
 
+    /** MySQL rejects a stop of an applier, even of a stopped one, during {@code LOCK INSTANCE FOR BACKUP}. */
+    public static final int LOCKED_FOR_BACKUP = 3857;
+
     public static final int MISSING_PRIVILEGE = 1227;
 
     public static final int TOO_MANY_CONNECTIONS = 1040;

@@ -139,6 +139,6 @@ final class MariadbPromoter {
             commands.run(operation, "SET GLOBAL rpl_semi_sync_slave_enabled=0", deadline);
         }
         housekeeper.scheduleChannelRestart();
-        EventScheduler.enable(commands, runningEvents, deadline);
+        EventScheduler.enable(commands, runningEvents, null, deadline);
     }
 }

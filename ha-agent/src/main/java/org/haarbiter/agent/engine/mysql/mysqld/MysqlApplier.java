@@ -1,6 +1,7 @@
 package org.haarbiter.agent.engine.mysql.mysqld;
 
 import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.START_APPLIER;
+import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.STOP_RECEIVER;
 import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.STOP_REPLICA;
 import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.isNotReplicaError;
 
@@ -17,6 +18,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.relaylog.RelayLogFlusher;
 import org.haarbiter.agent.engine.mysql.replication.ApplierErrorTracker;
 import org.haarbiter.agent.engine.mysql.replication.ApplierStallDetector;
+import org.haarbiter.agent.engine.mysql.replication.MysqlChannels;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.engine.mysql.workarounds.ReaderEvictor;
 import org.haarbiter.agent.process.ServerProcess;
@@ -92,7 +94,8 @@ final class MysqlApplier {
                 return;
             }
             ReplicaStatus status = observer.queryReplication(operation, deadline.plus(WAIT_STEP));
-            if (status.applierErrno() != 0) {
+            // An earlier attempt may have killed the applier to remove its delay.
+            if (status.applierErrno() != 0 && (polled || status.applierErrno() != MysqlQueries.APPLIER_KILLED)) {
                 throw new EngineException(operation + ": error " + status.applierErrno() + ": "
                         + ApplierErrorTracker.summarize(status.applierError()));
             }
@@ -104,7 +107,7 @@ final class MysqlApplier {
                 if (!status.applierRunning()) {
                     start(deadline);
                 }
-                MysqlDelay.remove(commands, status, deadline);
+                MysqlDelay.remove(commands, this, status, deadline);
             }
             polled = true;
             if (deadline.hasPassed()) {
@@ -116,14 +119,45 @@ final class MysqlApplier {
         }
     }
 
+    /** Stops only the applier, also while a backup holds the instance lock. */
+    void stopApplierThread(Deadline deadline) throws EngineException, MysqlException {
+        commands.connection().withSession(local.process(), deadline, session -> {
+            new MysqlChannels().stopApplier(session, "", deadline);
+            return session;
+        });
+    }
+
+    /** As {@link #stop}, but also while a backup holds the instance lock. The backup continues. */
+    void stopDespiteBackup(String operation, Deadline deadline) throws EngineException {
+        stop(operation, deadline, attemptDeadline -> {
+            try {
+                commands.tryRunSlow(STOP_REPLICA, attemptDeadline);
+            } catch (MysqlException e) {
+                if (e.code() != MysqlException.LOCKED_FOR_BACKUP) {
+                    throw e;
+                }
+                commands.run(operation, STOP_RECEIVER, deadline);
+                stopApplierThread(attemptDeadline);
+            }
+        });
+    }
+
     /**
      * Stops both replication threads. If the source failed while sending a transaction, the applier keeps its rows
      * locked and waits 60 s for the rest before it stops. Killing the workers rolls the partial transaction back
      * immediately. Only for a server that has applied everything it needs.
      */
     void stop(String operation, Deadline deadline) throws EngineException {
+        stop(operation, deadline, attemptDeadline -> commands.tryRunSlow(STOP_REPLICA, attemptDeadline));
+    }
+
+    private interface StopAttempt {
+        void run(Deadline deadline) throws EngineException, MysqlException;
+    }
+
+    private void stop(String operation, Deadline deadline, StopAttempt attempt) throws EngineException {
         try {
-            commands.tryRunSlow(STOP_REPLICA, deadline.atMost(STOP_TIMEOUT));
+            attempt.run(deadline.atMost(STOP_TIMEOUT));
             return;
         } catch (MysqlException e) {
             if (e.kind() != MysqlException.Kind.TIMEOUT) {
@@ -144,7 +178,7 @@ final class MysqlApplier {
         }
         LOG.warn("the applier held a partial transaction from the old source; killed {} workers", killed);
         try {
-            commands.tryRunSlow(STOP_REPLICA, deadline);
+            attempt.run(deadline);
         } catch (MysqlException e) {
             throw killed > 0
                     ? commands.failure(operation, e)

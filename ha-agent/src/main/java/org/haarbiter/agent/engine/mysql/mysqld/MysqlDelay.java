@@ -1,9 +1,12 @@
 package org.haarbiter.agent.engine.mysql.mysqld;
 
 import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.DEFAULT_CHANNEL;
+import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.START_RECEIVER;
+import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.STOP_RECEIVER;
 
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.common.time.Deadline;
@@ -21,10 +24,9 @@ final class MysqlDelay {
     private static final String DELAY_SQL =
             "SELECT DESIRED_DELAY FROM performance_schema.replication_applier_configuration" + " WHERE CHANNEL_NAME=''";
     private static final String DUMMY_SOURCE_SQL = "CHANGE REPLICATION SOURCE TO SOURCE_HOST='127.0.0.1', SOURCE_PORT=1"
-            + DEFAULT_CHANNEL + ";START REPLICA IO_THREAD" + DEFAULT_CHANNEL + ";";
-    private static final String REMOVE_DELAY_SQL =
-            "STOP REPLICA SQL_THREAD" + DEFAULT_CHANNEL + ";CHANGE REPLICATION SOURCE TO SOURCE_DELAY=0"
-                    + DEFAULT_CHANNEL + ";START REPLICA SQL_THREAD" + DEFAULT_CHANNEL;
+            + DEFAULT_CHANNEL + ";START REPLICA IO_THREAD" + DEFAULT_CHANNEL;
+    private static final String REMOVE_DELAY_SQL = "CHANGE REPLICATION SOURCE TO SOURCE_DELAY=0" + DEFAULT_CHANNEL
+            + ";START REPLICA SQL_THREAD" + DEFAULT_CHANNEL;
 
     private MysqlDelay() {}
 
@@ -37,21 +39,28 @@ final class MysqlDelay {
      *
      * @param status a recent replication status
      */
-    static void remove(CommandRunner commands, ReplicaStatus status, Deadline deadline) throws EngineException {
+    static void remove(CommandRunner commands, MysqlApplier applier, ReplicaStatus status, Deadline deadline)
+            throws EngineException {
         String operation = "removing the replication delay";
         long seconds = delaySeconds(commands.run(operation, DELAY_SQL, deadline).get(0));
         if (seconds <= 0) {
             return;
         }
         LOG.warn("{} of {} s", operation, seconds);
-        if (status.receiver() != ReplicaStatus.ReceiverState.STOPPED) {
-            commands.run(operation, REMOVE_DELAY_SQL, deadline);
-            return;
+        boolean receiverStopped = status.receiver() == ReplicaStatus.ReceiverState.STOPPED;
+        if (receiverStopped) {
+            String startApplierSql = status.applierRunning() ? "" : "START REPLICA SQL_THREAD" + DEFAULT_CHANNEL + ";";
+            commands.run(operation, startApplierSql + DUMMY_SOURCE_SQL, deadline);
         }
-        String startApplierSql = status.applierRunning() ? "" : "START REPLICA SQL_THREAD" + DEFAULT_CHANNEL + ";";
+        try {
+            applier.stopApplierThread(deadline);
+        } catch (MysqlException e) {
+            throw commands.failure(operation, e);
+        }
+        // The start has no effect, unless an operator has stopped the receiver meanwhile.
         commands.run(
                 operation,
-                startApplierSql + DUMMY_SOURCE_SQL + REMOVE_DELAY_SQL + ";STOP REPLICA IO_THREAD" + DEFAULT_CHANNEL,
+                receiverStopped ? START_RECEIVER + ";" + REMOVE_DELAY_SQL + ";" + STOP_RECEIVER : REMOVE_DELAY_SQL,
                 deadline);
     }
 }

@@ -83,7 +83,7 @@ final class MysqlPromoter {
         String operation = "removing the old source";
         ReplicaStatus status = observer.queryReplication(operation, deadline);
         if (status.source() != null) {
-            applier.stop(operation, deadline);
+            applier.stopDespiteBackup(operation, deadline);
             commands.run(operation, RESET_REPLICA, deadline);
         }
         if (statusReader.plugins().replicaLoaded() && status.semiSync().replicaEnabled()) {
@@ -93,6 +93,6 @@ final class MysqlPromoter {
                     deadline);
         }
         housekeeper.scheduleChannelRestart();
-        EventScheduler.enable(commands, runningEvents, deadline);
+        EventScheduler.enable(commands, runningEvents, MysqlQueries.IS_LOCKED_FOR_BACKUP, deadline);
     }
 }

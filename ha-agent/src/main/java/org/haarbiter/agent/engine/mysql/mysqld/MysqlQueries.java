@@ -35,6 +35,9 @@ final class MysqlQueries {
     /** ER_REPLICA_FATAL_ERROR. A statement fails with it if the channel has no source. */
     static final int FATAL_ERROR = 13117;
 
+    /** ER_MTA_INCONSISTENT_DATA: the applier's error after a kill of its threads. A start resumes its work. */
+    static final int APPLIER_KILLED = 1756;
+
     static final Query<Boolean> IS_OFFLINE =
             Query.value("SELECT @@global.offline_mode").map("1"::equals);
 
@@ -51,6 +54,12 @@ final class MysqlQueries {
     static final Query<List<String>> APPLIER_WORKERS =
             Query.column("SELECT t.PROCESSLIST_ID FROM performance_schema.replication_applier_status_by_worker w"
                     + " JOIN performance_schema.threads t USING (THREAD_ID) WHERE w.CHANNEL_NAME=''");
+
+    /** True while a session holds {@code LOCK INSTANCE FOR BACKUP}, which blocks DDL. */
+    static final Query<Boolean> IS_LOCKED_FOR_BACKUP = Query.value(
+                    "SELECT COUNT(*)>0 FROM performance_schema.metadata_locks"
+                            + " WHERE OBJECT_TYPE='BACKUP LOCK' AND LOCK_TYPE='SHARED'")
+            .map("1"::equals);
 
     /** Empty if the group's channel does not exist. */
     static final Query<Optional<ConnectionOptions>> CONNECTION_OPTIONS = Query.of(

@@ -111,7 +111,9 @@ final class MysqlReplica {
         if (status != null
                 && status.source() != null
                 && !status.applierRunning()
-                && (status.applierErrno() == 0 || MysqlFollowPlanner.isUnreadable(status.applierErrno()))) {
+                && (status.applierErrno() == 0
+                        || status.applierErrno() == MysqlQueries.APPLIER_KILLED
+                        || MysqlFollowPlanner.isUnreadable(status.applierErrno()))) {
             applier.start(deadline);
             return null;
         }
@@ -215,7 +217,7 @@ final class MysqlReplica {
                 LOG.warn("{}: {}: stopping the applier as well", operation, e.getMessage());
             }
         }
-        applier.stop(operation, deadline);
+        applier.stopDespiteBackup(operation, deadline);
         // GTID_ONLY would save CPU time, but needs REQUIRE_ROW_FORMAT, with which pt-table-checksum stops the applier.
         commands.run(
                 operation,

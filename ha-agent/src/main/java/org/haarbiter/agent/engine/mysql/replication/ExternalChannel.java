@@ -86,7 +86,7 @@ public final class ExternalChannel implements AutoCloseable {
         connection.withSession(server, deadline, session -> {
             started = false;
             try {
-                session.run(dialect.stopApplierSql(name), deadline);
+                dialect.stopApplier(session, name, deadline);
             } catch (MysqlException e) {
                 if (e.kind() != MysqlException.Kind.REJECTED || exists(session, deadline)) {
                     throw e;
@@ -131,10 +131,12 @@ public final class ExternalChannel implements AutoCloseable {
                 if (suspended || readOnly) {
                     delete(session, server, deadline);
                 } else if (!hasSource && !(exists && started)) {
-                    session.run(
-                            (exists ? stopSql() + ";" : "") + dialect.configureSql(channel) + ";"
-                                    + dialect.startSql(name),
-                            deadline);
+                    String startSql = dialect.configureSql(channel) + ";" + dialect.startSql(name);
+                    if (exists) {
+                        stopThenRun(session, startSql, deadline);
+                    } else {
+                        session.run(startSql, deadline);
+                    }
                     started = true;
                     LOG.info("started channel {}", channel);
                 }
@@ -156,15 +158,16 @@ public final class ExternalChannel implements AutoCloseable {
         boolean existed = exists(session, deadline);
         if (existed) {
             started = false;
-            session.run(stopSql() + ";" + dialect.resetSql(name), deadline);
+            stopThenRun(session, dialect.resetSql(name), deadline);
         }
         absentFrom = server;
         return existed;
     }
 
     /** The applier stops first, because the receiver can take seconds if its source is unreachable. */
-    private String stopSql() {
-        return dialect.stopApplierSql(name) + ";" + dialect.stopReceiverSql(name);
+    private void stopThenRun(MysqlConnection session, String sql, Deadline deadline) throws MysqlException {
+        dialect.stopApplier(session, name, deadline);
+        session.run(dialect.stopReceiverSql(name) + ";" + sql, deadline);
     }
 
     private boolean exists(MysqlConnection session, Deadline deadline) throws MysqlException {

@@ -3,8 +3,11 @@ package org.haarbiter.agent.engine.mysql.replication;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.agent.engine.mysql.client.ExternalChannelSettings;
+import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+import org.haarbiter.common.time.Deadline;
 
 /** MariaDB's statements and result parsing for replication channels. */
 public final class MariadbChannels implements UnmanagedChannels.Dialect {
@@ -41,8 +44,8 @@ public final class MariadbChannels implements UnmanagedChannels.Dialect {
     }
 
     @Override
-    public String stopApplierSql(String channel) {
-        return "STOP SLAVE " + SqlLiterals.quote(channel) + " SQL_THREAD";
+    public void stopApplier(MysqlConnection session, String channel, Deadline deadline) throws MysqlException {
+        session.run("STOP SLAVE " + SqlLiterals.quote(channel) + " SQL_THREAD", deadline);
     }
 
     @Override

@@ -3,8 +3,12 @@ package org.haarbiter.agent.engine.mysql.replication;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.agent.engine.mysql.client.ExternalChannelSettings;
+import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.agent.engine.mysql.client.Query;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+import org.haarbiter.common.time.Deadline;
 
 /** MySQL's statements and result parsing for replication channels. */
 public final class MysqlChannels implements UnmanagedChannels.Dialect {
@@ -42,8 +46,44 @@ public final class MysqlChannels implements UnmanagedChannels.Dialect {
     }
 
     @Override
-    public String stopApplierSql(String channel) {
-        return "STOP REPLICA SQL_THREAD FOR CHANNEL " + SqlLiterals.quote(channel);
+    public void stopApplier(MysqlConnection session, String channel, Deadline deadline) throws MysqlException {
+        try {
+            session.run("STOP REPLICA SQL_THREAD FOR CHANNEL " + SqlLiterals.quote(channel), deadline);
+        } catch (MysqlException e) {
+            if (e.code() != MysqlException.LOCKED_FOR_BACKUP) {
+                throw e;
+            }
+            killApplier(session, channel, deadline);
+        }
+    }
+
+    /**
+     * Stops an applier without waiting for a backup, which may take hours, and without ending it. As in a regular stop,
+     * the coordinator lets its workers finish their transactions. It then reports error 1756 until its next start.
+     */
+    private static void killApplier(MysqlConnection session, String channel, Deadline deadline) throws MysqlException {
+        String ofChannel = " WHERE CHANNEL_NAME=" + SqlLiterals.quote(channel);
+        // Without parallel workers there is no coordinator, and the applier is listed as worker 0.
+        Query<List<String>> threads = Query.column("SELECT PROCESSLIST_ID FROM performance_schema.threads"
+                + " JOIN (SELECT THREAD_ID FROM performance_schema.replication_applier_status_by_coordinator"
+                + ofChannel
+                + " UNION SELECT THREAD_ID FROM performance_schema.replication_applier_status_by_worker" + ofChannel
+                + " AND WORKER_ID=0) a USING (THREAD_ID)");
+        Query<List<String>> state =
+                Query.column("SELECT SERVICE_STATE FROM performance_schema.replication_applier_status" + ofChannel);
+        while (session.run(state, deadline).contains("ON")) {
+            for (String thread : session.run(threads, deadline)) {
+                try {
+                    session.run("KILL " + thread, deadline);
+                } catch (MysqlException e) {
+                    if (e.code() != MysqlException.NO_SUCH_SESSION) {
+                        throw e;
+                    }
+                }
+            }
+            // This times out once the deadline has passed.
+            session.run("DO SLEEP(0.02)", deadline);
+        }
     }
 
     @Override

@@ -5,6 +5,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import org.haarbiter.agent.engine.mysql.client.ExternalChannelSettings;
+import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
@@ -62,7 +63,8 @@ public final class UnmanagedChannels implements AutoCloseable {
         /** The statement by which an operator starts the channel. */
         String startSql(String channel);
 
-        String stopApplierSql(String channel);
+        /** Stops the channel's applier. After a timeout the server may still complete the stop. */
+        void stopApplier(MysqlConnection session, String channel, Deadline deadline) throws MysqlException;
 
         /** The statement that deletes a stopped channel. */
         String resetSql(String channel);
