@@ -89,6 +89,109 @@ class MysqlEngineIT extends SqlContract {
         assertThat(writes).noneMatch(CompletableFuture::isDone);
     }
 
+    /** An applier owns another server's GTID in the same way. */
+    @Test
+    void reportsWaitingCommitBesideForeignGtids() throws Exception {
+        startNodes(1);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        primary.engine.promote(new PromoteRequest(1, "", 1), () -> true, EngineNode.TIMEOUT);
+        try (Connection first = primary.server.connectAsRoot();
+                Connection last = primary.server.connectAsRoot()) {
+            first.createStatement().execute("SET gtid_next='00000000-0000-0000-0000-000000000001:1'");
+            last.createStatement().execute("SET gtid_next='ffffffff-ffff-ffff-ffff-ffffffffffff:1'");
+            startWaitingCommit(primary);
+            assertThat(primary.probe().ackStatus().waitingCommits()).startsWith(query(primary, "SELECT @@server_uuid"));
+        }
+    }
+
+    private static void startWaitingCommit(EngineNode<SqlServer> primary) {
+        executeInBackground(primary, "INSERT INTO app.writes VALUES (1)");
+        primary.await(
+                "a waiting commit", obs -> !obs.ackStatus().waitingCommits().isEmpty());
+    }
+
+    private static void executeInBackground(EngineNode<SqlServer> node, String sql) {
+        var unused = CompletableFuture.runAsync(() -> execute(node, sql), task -> new Thread(task).start());
+    }
+
+    /** Such a rotation, for example by logrotate, blocks every statement that reads the log's position. */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void rotationBehindWaitingCommitBlocksNeitherPromotionNorSeal(boolean promoted) throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        replica.engine.seal(EngineNode.TIMEOUT);
+        primary.await("no sync replica", obs -> obs.syncReplicas() == 0);
+        startWaitingCommit(primary);
+        executeInBackground(primary, "FLUSH NO_WRITE_TO_BINLOG BINARY LOGS");
+        String rotations = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'FLUSH%'";
+        primary.await("the rotation waits", obs -> query(primary, rotations).equals("1"));
+        fence(primary);
+        primary.await("fenced", obs -> !obs.writable());
+        if (promoted) {
+            primary.engine.promote(new PromoteRequest(1, "", 1), () -> true, EngineNode.TIMEOUT);
+            awaitReplicating(replica, primary);
+            primary.write(2);
+        } else {
+            assertThatThrownBy(() -> primary.engine.seal(EngineNode.TIMEOUT)).hasMessageContaining("killed");
+            primary.awaitState(ServerState.DEAD);
+        }
+    }
+
+    /** MySQL rejects STOP REPLICA during a backup, and the applier keeps the locks of an incomplete transaction. */
+    @Test
+    void promotionDuringBackupReleasesLocksOfPartialTransaction() throws Exception {
+        startNodes(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        primary.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        // The receiver fails at the transaction's large row.
+        replica.server.executeAsRoot("SET GLOBAL replica_max_allowed_packet=65536");
+        replica.engine.follow(new FollowRequest(primary.server.address(), false), EngineNode.TIMEOUT);
+        primary.server.executeAsRoot("CREATE TABLE app.large (payload LONGBLOB)", "INSERT INTO app.writes VALUES (1)");
+        awaitRow(replica, 1);
+        primary.server.executeAsRoot(
+                "BEGIN",
+                "INSERT INTO app.writes VALUES (2)",
+                "INSERT INTO app.large VALUES (REPEAT('x', 1000000))",
+                "COMMIT");
+        String locks = "SELECT COUNT(*) FROM performance_schema.data_locks WHERE OBJECT_NAME='writes'";
+        replica.await("the applier holds a lock", obs -> !query(replica, locks).equals("0"));
+        try (Connection backup = replica.server.connectAsRoot()) {
+            lockForBackup(backup);
+            primary.server.kill9();
+            replica.engine.seal(EngineNode.TIMEOUT);
+            replica.engine.promote(
+                    new PromoteRequest(2, replica.probe().received(), 0), () -> true, EngineNode.TIMEOUT);
+            replica.engine.finishPromotion(EngineNode.TIMEOUT);
+            replica.write(2);
+            assertThat(backup.isValid(0)).as("the backup continues").isTrue();
+        }
+    }
+
+    /** An agent leaves this state if it crashes while it removes a delay during a backup. */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void killedApplierIsStartedAgain(boolean bySeal) throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        replica.server.executeAsRoot("KILL "
+                + query(
+                        replica,
+                        "SELECT PROCESSLIST_ID FROM performance_schema.threads WHERE NAME LIKE '%/replica_sql'"));
+        replica.await("the applier has stopped", obs -> !obs.applying());
+        nodes.get(0).write(1);
+        String position = nodes.get(0).probe().applied();
+        if (bySeal) {
+            replica.engine.seal(EngineNode.TIMEOUT);
+        } else {
+            replica.server.executeAsRoot("STOP REPLICA IO_THREAD");
+            replica.engine.promote(new PromoteRequest(2, position, 0), () -> true, EngineNode.TIMEOUT);
+        }
+        awaitRow(replica, 1);
+    }
+
     /** A prepared XA transaction locks its tables, which the clone must drop. */
     @Test
     void preparedXaTransactionDoesNotBlockRebuild() throws Exception {
@@ -382,6 +485,11 @@ class MysqlEngineIT extends SqlContract {
     }
 
     @Override
+    void lockForBackup(Connection session) throws SQLException {
+        session.createStatement().execute("LOCK INSTANCE FOR BACKUP");
+    }
+
+    @Override
     List<String> setDelaySql(int seconds) {
         return List.of(
                 "STOP REPLICA SQL_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_DELAY=" + seconds, startApplierSql());
@@ -508,11 +616,6 @@ class MysqlEngineIT extends SqlContract {
         replica.server.executeAsRoot("STOP REPLICA", "CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION=0");
         applyRemedy(replica.server, awaitProblem(replica, ProblemCode.GTID_DISABLED, "SOURCE_AUTO_POSITION"));
         replica.await("no problem", obs -> !hasProblem(obs, ProblemCode.GTID_DISABLED));
-    }
-
-    @Override
-    void lockForBackup(Connection session) throws SQLException {
-        session.createStatement().execute("LOCK INSTANCE FOR BACKUP");
     }
 
     @Override
