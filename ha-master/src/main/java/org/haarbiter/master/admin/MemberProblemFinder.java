@@ -946,7 +946,8 @@ final class MemberProblemFinder {
             return Remedy.run(purpose, "rebuild " + scope);
         }
         // A member that is out of service does not replicate, which is what the command would wait for.
-        String rebuild = "'hactl rebuild " + name + " " + member + " --no-wait --reason ...', then 'hactl unfence "
+        String rebuild = "'hactl rebuild " + name + " " + member + " --no-wait --reason ...'"
+                + (needsFence ? " until it is accepted" : "") + ", then 'hactl unfence "
                 + name + " " + member + " --reason ...'.";
         return needsFence
                 ? new Remedy(

@@ -162,7 +162,8 @@ public record Readiness(
                             + " on no replica, as after the import of a dump that sets GTID_PURGED.",
                     "Rebuild one replica at a time, asynchronous ones first: run 'hactl fence " + group.name()
                             + " MEMBER --reason ...', then 'hactl rebuild " + group.name()
-                            + " MEMBER --no-wait --reason ...', then 'hactl unfence " + group.name()
+                            + " MEMBER --no-wait --reason ...' until it is accepted, then 'hactl unfence "
+                            + group.name()
                             + " MEMBER --reason ...'."));
         }
         if (reachable < required) {
