@@ -111,11 +111,12 @@ final class PlanViewBuilder {
     }
 
     private static PlanView.Outage outage(boolean switchover, List<Long> durations, @Nullable Long failoverMillis) {
-        Long median = durations.isEmpty() ? null : durations.get(durations.size() / 2);
+        int count = durations.size();
+        Long median = count == 0 ? null : (durations.get((count - 1) / 2) + durations.get(count / 2)) / 2;
         String past = median == null
                 ? "unknown: the audit log has no completed " + (switchover ? "switchover" : "failover")
                         + " of this group"
-                : median + " ms without writes, the median of " + durations.size() + " (the longest: "
+                : median + " ms without writes, the median of " + count + " (the longest: "
                         + durations.get(durations.size() - 1) + " ms)";
         if (failoverMillis == null) {
             return new PlanView.Outage(median, past);
