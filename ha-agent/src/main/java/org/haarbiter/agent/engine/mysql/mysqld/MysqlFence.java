@@ -62,7 +62,8 @@ final class MysqlFence {
         }
         if (disconnected || target.pollExit() != null) {
             if (!readOnly) {
-                LOG.warn("clients are disconnected, but super_read_only is blocked by unacknowledged commits");
+                LOG.warn(
+                        "clients are disconnected, but super_read_only is not set yet; commits may be waiting for acks");
             }
             return;
         }
