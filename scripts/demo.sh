@@ -35,6 +35,7 @@ usage: scripts/demo.sh [--engine mysql|mariadb|redis|elasticsearch] [--fault kil
   --keep             Leave everything running until Ctrl-C, so that you can try hactl.
 
 The demo uses the default timing profile, but no cooldown between failovers, so that you can fail one primary after another.
+For the same reason, a former primary disconnects its clients for 1 s instead of 40 s.
 EOF
 }
 
