@@ -170,6 +170,28 @@ class MysqlEngineIT extends SqlContract {
         }
     }
 
+    /** The delay can be removed only once the applier has stopped, and its worker waits for the backup. */
+    @Test
+    void backupThatBlocksDelayedApplierDoesNotBlockPromotion() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        replica.server.executeAsRoot(setDelaySql(1).toArray(new String[0]));
+        try (Connection backup = replica.server.connectAsRoot()) {
+            lockForBackup(backup);
+            primary.server.executeAsRoot("CREATE TABLE app.blocked (id INT PRIMARY KEY)");
+            primary.write(1);
+            String waiting =
+                    "SELECT COUNT(*) FROM performance_schema.threads WHERE PROCESSLIST_STATE LIKE '%backup lock'";
+            replica.await("a worker waits", obs -> query(replica, waiting).equals("1"));
+            primary.server.kill9();
+            replica.engine.seal(EngineNode.TIMEOUT);
+            replica.engine.promote(
+                    new PromoteRequest(2, replica.probe().received(), 0), () -> true, EngineNode.TIMEOUT);
+            assertThat(rows(replica)).contains(1L);
+        }
+    }
+
     /** An agent leaves this state if it crashes while it removes a delay during a backup. */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})

@@ -119,8 +119,28 @@ final class MysqlApplier {
         }
     }
 
-    /** Stops only the applier, also while a backup holds the instance lock. */
-    void stopApplierThread(Deadline deadline) throws EngineException, MysqlException {
+    /**
+     * Stops only the applier, and lets its workers finish their transactions. A client's lock may block those, so the
+     * clients are disconnected after a second.
+     */
+    void stopEvictingReaders(String operation, Deadline deadline) throws EngineException {
+        try {
+            try {
+                stopApplierThread(deadline.atMost(ApplierStallDetector.STALL_TIMEOUT));
+            } catch (MysqlException e) {
+                if (e.kind() != MysqlException.Kind.TIMEOUT || deadline.hasPassed()) {
+                    throw e;
+                }
+                evictor.disconnectReaders(deadline);
+                stopApplierThread(deadline);
+            }
+        } catch (MysqlException e) {
+            throw commands.failure(operation, e);
+        }
+    }
+
+    /** Works also while a backup holds the instance lock. */
+    private void stopApplierThread(Deadline deadline) throws EngineException, MysqlException {
         commands.connection().withSession(local.process(), deadline, session -> {
             new MysqlChannels().stopApplier(session, "", deadline);
             return session;
@@ -176,7 +196,7 @@ final class MysqlApplier {
                 }
             }
         }
-        LOG.warn("the applier held a partial transaction from the old source; killed {} workers", killed);
+        LOG.warn("the applier is slow to stop, as when it holds a partial transaction; killed {} workers", killed);
         try {
             attempt.run(deadline);
         } catch (MysqlException e) {

@@ -6,7 +6,6 @@ import static org.haarbiter.agent.engine.mysql.mysqld.MysqlQueries.STOP_RECEIVER
 
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
-import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.common.time.Deadline;
@@ -52,15 +51,11 @@ final class MysqlDelay {
             String startApplierSql = status.applierRunning() ? "" : "START REPLICA SQL_THREAD" + DEFAULT_CHANNEL + ";";
             commands.run(operation, startApplierSql + DUMMY_SOURCE_SQL, deadline);
         }
-        try {
-            applier.stopApplierThread(deadline);
-        } catch (MysqlException e) {
-            throw commands.failure(operation, e);
-        }
-        // The start has no effect, unless an operator has stopped the receiver meanwhile.
+        applier.stopEvictingReaders(operation, deadline);
+        // The start has no effect, unless the receiver has stopped meanwhile.
         commands.run(
                 operation,
-                receiverStopped ? START_RECEIVER + ";" + REMOVE_DELAY_SQL + ";" + STOP_RECEIVER : REMOVE_DELAY_SQL,
+                START_RECEIVER + ";" + REMOVE_DELAY_SQL + (receiverStopped ? ";" + STOP_RECEIVER : ""),
                 deadline);
     }
 }
