@@ -194,11 +194,14 @@ record ServerInfo(
         Fields f = new Fields(values);
         boolean primary = f.text("role").equals("master");
         boolean syncing = f.flag("master_sync_in_progress");
+        // REPLICAOF accepts port 0, from which nothing can be received.
+        int sourcePort = (int) f.number("master_port", 0);
         HostPort source = primary
+                        || sourcePort == 0
                         || f.text("master_host").isEmpty()
                         || f.text("master_host").equals(IdleSource.HOST)
                 ? null
-                : new HostPort(f.text("master_host"), (int) f.number("master_port", 0));
+                : new HostPort(f.text("master_host"), sourcePort);
         long offset = f.number("master_repl_offset", 0);
         // A replica that has started a full resync discards its offset and reports 1. So does a replica whose link
         // closed while it was paused, but that one still has its data, whereas a full resync first removes every key.

@@ -333,6 +333,17 @@ class RedisEngineIT extends RedisContract {
     }
 
     @Test
+    void replicaOfPortZeroIsRepointed() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<RedisServer> replica = nodes.get(1);
+        try (Jedis operator = replica.server.connect(TestAccount.ROOT)) {
+            operator.replicaof("127.255.255.1", 0);
+        }
+        replica.await("no source", obs -> obs.source() == null);
+        awaitReplicating(replica, nodes.get(0));
+    }
+
+    @Test
     void reportsExternalClientPause() throws Exception {
         startLosslessGroup(2);
         EngineNode<RedisServer> primary = nodes.get(0);
