@@ -51,8 +51,8 @@ public final class ChildProcess implements AutoCloseable {
      * Restart rules that emulate a service manager. The process is checked every 100 ms.
      *
      * @param restartCode the exit code that triggers a restart; 0 for none
-     * @param startRequest a file that triggers a start if it appears while the process is down; the file is then
-     * deleted
+     * @param startRequest a file that triggers a start if it appears while the process is exiting or down; the file is
+     *     then deleted
      */
     public record Supervision(int restartCode, Path startRequest) {
         boolean restartsAfter(int exitCode) {
@@ -152,13 +152,30 @@ public final class ChildProcess implements AutoCloseable {
         }
         try {
             // As with systemctl start, a request for a running process has no effect. If it were kept, it would restart
-            // the process after a later kill, without its start hook.
-            boolean requested = Files.deleteIfExists(supervision.startRequest());
+            // the process after a later kill, without its start hook. But an agent regards an exiting server as
+            // stopped, so a request during the exit must wait for its end.
+            boolean requested = Files.exists(supervision.startRequest());
+            if (requested) {
+                if (isExiting(current)) {
+                    return;
+                }
+                Files.deleteIfExists(supervision.startRequest());
+            }
             if (!current.isAlive() && (requested || supervision.restartsAfter(current.exitValue()))) {
                 start();
             }
         } catch (IOException e) {
             throw new UncheckedIOException(name + " can't be restarted", e);
+        }
+    }
+
+    /** True from the exit of the main thread, which empties the command line, until this JVM has seen the exit. */
+    private static boolean isExiting(Process child) {
+        try {
+            return Files.readAllBytes(Path.of("/proc/" + child.pid() + "/cmdline")).length == 0 && child.isAlive();
+        } catch (IOException e) {
+            // The process has been reaped.
+            return child.isAlive();
         }
     }
 

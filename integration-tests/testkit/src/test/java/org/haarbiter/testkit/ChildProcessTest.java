@@ -1,6 +1,7 @@
 package org.haarbiter.testkit;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -20,6 +21,27 @@ class ChildProcessTest {
             process.start();
             Files.createFile(request);
             Polling.await("the request is dropped", TIMEOUT).until(() -> Files.notExists(request));
+        }
+    }
+
+    /** A server is in this state while the kernel frees its memory. Here a second thread prolongs it. */
+    @Test
+    void startRequestDuringTheExitIsKept(@TempDir Path directory) throws Exception {
+        assumeTrue(new ProcessBuilder("sh", "-c", "command -v python3").start().waitFor() == 0, "needs python3");
+        try (ChildProcess process = supervised(directory, 0, "python3", "-c", """
+                import ctypes, threading, time
+                threading.Thread(target=time.sleep, args=(120,)).start()
+                ctypes.CDLL(None).pthread_exit(None)""")) {
+            process.start();
+            long pid = process.pid();
+            Polling.await("the main thread has exited", TIMEOUT)
+                    .until(() ->
+                            Files.readString(Path.of("/proc/" + pid + "/stat")).contains(") Z "));
+            Files.createFile(directory.resolve("request"));
+            process.supervise();
+
+            process.kill9();
+            Polling.await("the restart", TIMEOUT).until(() -> process.pid() != pid);
         }
     }
 

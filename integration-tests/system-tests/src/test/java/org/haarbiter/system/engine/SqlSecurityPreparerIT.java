@@ -44,6 +44,7 @@ import org.haarbiter.testkit.server.SqlServer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The certificates and the verification of an adoption, on servers that differ from the tutorial's. */
@@ -52,7 +53,7 @@ class SqlSecurityPreparerIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String NETWORK = "127.0.74.";
 
-    @TempDir
+    @TempDir(cleanup = CleanupMode.ON_SUCCESS)
     Path workDir;
 
     private final List<AutoCloseable> resources = new ArrayList<>();
