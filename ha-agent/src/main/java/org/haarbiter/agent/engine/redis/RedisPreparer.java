@@ -200,9 +200,8 @@ final class RedisPreparer implements ServerPreparer {
      * fail at the next reconnect. Keeping the managed account is no option: it exists only in the source's memory.
      */
     private void requireWorkingAccount(State state, Map<String, String> values, long deadline) throws EngineException {
-        if (!hasManagedAccount(state)
-                || state.source().isEmpty()
-                || state.source().equals(RedisAdoptionPlan.FENCED)) {
+        HostPort source = address(state.source());
+        if (!hasManagedAccount(state) || source == null || state.source().equals(RedisAdoptionPlan.FENCED)) {
             return;
         }
         RedisConnectivityCheck.Account restored = new RedisConnectivityCheck.Account(
@@ -211,13 +210,12 @@ final class RedisPreparer implements ServerPreparer {
                 state.value("tls-replication").equals("yes"));
         // A source that is down must not prevent a release.
         long checkDeadline = System.nanoTime() + Math.min(LOGIN_TIMEOUT_NANOS, (deadline - System.nanoTime()) / 2);
-        ConnectivityFailure failure = new RedisConnectivityCheck(
-                        settings, connections, address(state.source()), checkDeadline)
-                .run(restored, "");
+        ConnectivityFailure failure =
+                new RedisConnectivityCheck(settings, connections, source, checkDeadline).run(restored, "");
         if (failure != null && failure.rejected()) {
             throw new EngineException(
                     "The server's own replication account (" + restored.name() + ") cannot replicate from "
-                            + address(state.source())
+                            + source
                             + ". Run CONFIG SET masteruser NAME masterauth PASSWORD with one that can,"
                             + " and write both into the configuration file.");
         }
@@ -248,9 +246,11 @@ final class RedisPreparer implements ServerPreparer {
             values.remove("replica-read-only");
         }
         // The server keeps its role. Only the spelling of its source, such as a host name, is restored.
-        if (!replicated || state.source().isEmpty() || !isSameServer(address(source), address(state.source()))) {
+        HostPort original = replicated ? address(source) : null;
+        HostPort current = address(state.source());
+        if (original == null || current == null || !isSameServer(original, current)) {
             values.remove(REPLICA_OF);
-            HostPort name = state.source().isEmpty() ? null : sourceNames.nameOf(address(state.source()));
+            HostPort name = current == null ? null : sourceNames.nameOf(current);
             if (name != null && !name.numeric()) {
                 // No agent will follow the name any more.
                 values.put(REPLICA_OF, name.host() + " " + name.port());
@@ -262,7 +262,11 @@ final class RedisPreparer implements ServerPreparer {
         return values;
     }
 
-    private static HostPort address(String replicaOf) {
+    /** Null for a primary, and for port 0, which REPLICAOF accepts although nothing can be received from it. */
+    private static @Nullable HostPort address(String replicaOf) {
+        if (replicaOf.isEmpty() || replicaOf.endsWith(" 0")) {
+            return null;
+        }
         String[] parts = replicaOf.split(" ", 2);
         return new HostPort(parts[0], Integer.parseInt(parts[1]));
     }

@@ -194,6 +194,20 @@ class RedisPreparerIT {
     }
 
     @Test
+    void replicaOfPortZeroIsReleased() throws Exception {
+        RedisServer server = startPrimary();
+        Engine engine = engine(SentinelAccess.DEFAULT, null);
+        engine.drain(TIMEOUT);
+        engine.follow(new FollowRequest(address(2), true), TIMEOUT);
+        try (Jedis operator = server.connect(TestAccount.ROOT)) {
+            operator.replicaof(address(2).host(), 0);
+        }
+
+        apply(preparer(SentinelAccess.DEFAULT), RELEASE);
+        assertThat(server.configGet("replicaof")).isEqualTo(address(2).host() + " 0");
+    }
+
+    @Test
     void releaseAfterAutomaticAdoptionKeepsNewRole() throws Exception {
         RedisServer server = startPrimary();
         server.configSet("min-replicas-to-write", "2");
