@@ -102,8 +102,8 @@ class ChaosIT {
         // starting.
         classes.putAll(MutantRunner.classesOf(
                 "ha-master/src/main/java/org/haarbiter/master/core/rules/selection/LosslessProof.java",
-                "outOfSyncAndAhead(snapshot, sealed);",
-                "null;"));
+                "member.status() != MembershipStatus.OUT_OF_SYNC",
+                "true"));
         assertThat(runWithClasses(classes, EXITED_REPLICA)).contains("LOST: ", "FALSE_CLAIM: ");
     }
 
