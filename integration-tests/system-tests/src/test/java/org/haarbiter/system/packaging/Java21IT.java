@@ -157,7 +157,8 @@ class Java21IT {
                 System.getProperty("java.class.path"),
                 ProductionClientMain.class.getName(),
                 BankApplication.clientUrl(
-                        "mariadb", TestCluster.GROUP, cluster.masters().sentinelAddresses()));
+                        "mariadb", TestCluster.GROUP, cluster.masters().sentinelAddresses()),
+                "1");
         RESOURCES
                 .add(new ChildProcess("client", cluster.topology().clientHost(), command, log))
                 .start();
