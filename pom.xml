@@ -38,7 +38,7 @@
   <properties>
     <!-- The HTTPS address of the public Git repository. There is none yet, and Maven Central requires one. -->
     <repository.url/>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-11-21T00:00:00Z</project.build.outputTimestamp>
     <!-- Tests on real servers (*IT): scripts/test.sh brings the servers and runs them. -->
@@ -48,13 +48,15 @@
     <seeds>200</seeds>
     <!-- Half of the test classes mostly wait. Small modules use one fork, because each JVM loads and compiles the same code. -->
     <test.forks>4</test.forks>
-    <netty.version>4.2.21.Final</netty.version>
-    <protobuf.version>4.36.1</protobuf.version>
-    <jackson.version>2.22.4</jackson.version>
+    <!-- The optimizing compiler would take CPU time from the servers. The other flags are those of scripts/bin/launch.sh. -->
+    <test.jvm.flags>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</test.jvm.flags>
+    <netty.version>4.2.22.Final</netty.version>
+    <protobuf.version>4.37.1</protobuf.version>
+    <jackson.version>2.23.1</jackson.version>
     <slf4j.version>2.0.20</slf4j.version>
     <simpleclient.version>0.16.0</simpleclient.version>
-    <errorprone.version>2.42.0</errorprone.version>
-    <nullaway.version>0.14.3</nullaway.version>
+    <errorprone.version>2.54.0</errorprone.version>
+    <nullaway.version>0.14.4</nullaway.version>
   </properties>
 
   <repositories>
@@ -82,16 +84,16 @@
       <dependency><groupId>org.haarbiter</groupId><artifactId>testkit</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>org.haarbiter</groupId><artifactId>simulator</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>org.haarbiter</groupId><artifactId>benchmarks</artifactId><version>${project.version}</version></dependency>
-      <dependency><groupId>org.bouncycastle</groupId><artifactId>bc-jdk18on-bom</artifactId><version>1.85</version><type>pom</type><scope>import</scope></dependency>
+      <dependency><groupId>org.bouncycastle</groupId><artifactId>bc-jdk18on-bom</artifactId><version>1.87</version><type>pom</type><scope>import</scope></dependency>
       <dependency><groupId>io.netty</groupId><artifactId>netty-bom</artifactId><version>${netty.version}</version><type>pom</type><scope>import</scope></dependency>
       <dependency><groupId>com.fasterxml.jackson</groupId><artifactId>jackson-bom</artifactId><version>${jackson.version}</version><type>pom</type><scope>import</scope></dependency>
       <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-bom</artifactId><version>${slf4j.version}</version><type>pom</type><scope>import</scope></dependency>
-      <dependency><groupId>org.junit</groupId><artifactId>junit-bom</artifactId><version>5.14.1</version><type>pom</type><scope>import</scope></dependency>
+      <dependency><groupId>org.junit</groupId><artifactId>junit-bom</artifactId><version>5.14.5</version><type>pom</type><scope>import</scope></dependency>
       <dependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-java</artifactId><version>${protobuf.version}</version></dependency>
-      <dependency><groupId>org.snakeyaml</groupId><artifactId>snakeyaml-engine</artifactId><version>2.10</version></dependency>
+      <dependency><groupId>org.snakeyaml</groupId><artifactId>snakeyaml-engine</artifactId><version>3.2</version></dependency>
       <dependency><groupId>org.pcollections</groupId><artifactId>pcollections</artifactId><version>5.0.0</version></dependency>
       <dependency><groupId>info.picocli</groupId><artifactId>picocli</artifactId><version>4.7.7</version></dependency>
-      <dependency><groupId>net.java.dev.jna</groupId><artifactId>jna</artifactId><version>5.18.1</version></dependency>
+      <dependency><groupId>net.java.dev.jna</groupId><artifactId>jna</artifactId><version>5.19.1</version></dependency>
       <dependency>
         <groupId>redis.clients</groupId><artifactId>jedis</artifactId><version>8.0.2</version>
         <exclusions>
@@ -102,8 +104,8 @@
           <exclusion><groupId>redis.clients.authentication</groupId><artifactId>*</artifactId></exclusion>
         </exclusions>
       </dependency>
-      <dependency><groupId>io.lettuce</groupId><artifactId>lettuce-core</artifactId><version>7.7.0.RELEASE</version></dependency>
-      <dependency><groupId>org.redisson</groupId><artifactId>redisson</artifactId><version>4.7.0</version></dependency>
+      <dependency><groupId>io.lettuce</groupId><artifactId>lettuce-core</artifactId><version>7.9.0.RELEASE</version></dependency>
+      <dependency><groupId>org.redisson</groupId><artifactId>redisson</artifactId><version>4.9.0</version></dependency>
       <dependency><groupId>dnsjava</groupId><artifactId>dnsjava</artifactId><version>3.7.1</version></dependency>
       <dependency>
         <groupId>com.mysql</groupId><artifactId>mysql-connector-j</artifactId><version>26.10.0</version>
@@ -114,11 +116,11 @@
         </exclusions>
       </dependency>
       <dependency>
-        <groupId>org.mariadb.jdbc</groupId><artifactId>mariadb-java-client</artifactId><version>3.5.11</version>
+        <groupId>org.mariadb.jdbc</groupId><artifactId>mariadb-java-client</artifactId><version>4.0.0</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
-      <dependency><groupId>org.springframework</groupId><artifactId>spring-context</artifactId><version>6.2.19</version></dependency>
-      <dependency><groupId>com.github.freva</groupId><artifactId>ascii-table</artifactId><version>1.8.0</version></dependency>
+      <dependency><groupId>org.springframework</groupId><artifactId>spring-context</artifactId><version>7.1.1</version></dependency>
+      <dependency><groupId>com.github.freva</groupId><artifactId>ascii-table</artifactId><version>1.13.0</version></dependency>
       <dependency><groupId>io.prometheus</groupId><artifactId>simpleclient</artifactId><version>${simpleclient.version}</version></dependency>
       <dependency><groupId>io.prometheus</groupId><artifactId>simpleclient_common</artifactId><version>${simpleclient.version}</version></dependency>
       <dependency><groupId>io.prometheus</groupId><artifactId>simpleclient_hotspot</artifactId><version>${simpleclient.version}</version></dependency>
@@ -140,11 +142,11 @@
         <groupId>com.alipay.sofa</groupId><artifactId>bolt</artifactId><version>1.6.12</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
-      <dependency><groupId>org.jspecify</groupId><artifactId>jspecify</artifactId><version>1.0.0</version></dependency>
+      <dependency><groupId>org.jspecify</groupId><artifactId>jspecify</artifactId><version>1.0.1</version></dependency>
       <dependency><groupId>org.assertj</groupId><artifactId>assertj-core</artifactId><version>3.27.7</version></dependency>
-      <dependency><groupId>org.awaitility</groupId><artifactId>awaitility</artifactId><version>4.3.0</version></dependency>
+      <dependency><groupId>org.awaitility</groupId><artifactId>awaitility</artifactId><version>4.4.1</version></dependency>
       <dependency><groupId>org.testcontainers</groupId><artifactId>testcontainers</artifactId><version>2.0.5</version></dependency>
-      <dependency><groupId>com.tngtech.archunit</groupId><artifactId>archunit-junit5</artifactId><version>1.5.0</version></dependency>
+      <dependency><groupId>com.tngtech.archunit</groupId><artifactId>archunit-junit5</artifactId><version>1.5.1</version></dependency>
     </dependencies>
   </dependencyManagement>
 
@@ -161,18 +163,20 @@
     <pluginManagement>
       <plugins>
         <plugin>
-          <groupId>org.apache.maven.plugins</groupId><artifactId>maven-compiler-plugin</artifactId><version>3.14.1</version>
+          <groupId>org.apache.maven.plugins</groupId><artifactId>maven-compiler-plugin</artifactId><version>3.16.0</version>
           <configuration>
             <showWarnings>true</showWarnings>
             <parameters>true</parameters>
             <compilerArgs>
-              <arg>-Xlint:all,-processing,-serial</arg>
+              <!-- The code from protoc falls through. Error Prone checks ours. -->
+              <arg>-Xlint:all,-processing,-serial,-fallthrough</arg>
               <arg>-Werror</arg>
               <arg>-XDcompilePolicy=simple</arg>
+              <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
               <!-- Otherwise each concatenation is linked on first use, which slows hactl's startup. -->
               <arg>-XDstringConcat=inline</arg>
               <arg>--should-stop=ifError=FLOW</arg>
-              <arg>-Xplugin:ErrorProne ${errorprone.checks} -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:MissingCasesInEnumSwitch:ERROR -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true</arg>
+              <arg>-Xplugin:ErrorProne ${errorprone.checks} -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:FallThrough:ERROR -Xep:MissingCasesInEnumSwitch:ERROR -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true</arg>
             </compilerArgs>
             <annotationProcessorPaths>
               <path><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>${errorprone.version}</version></path>
@@ -180,27 +184,26 @@
             </annotationProcessorPaths>
           </configuration>
         </plugin>
-        <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-resources-plugin</artifactId><version>3.3.1</version></plugin>
-        <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-jar-plugin</artifactId><version>3.4.2</version></plugin>
-        <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-install-plugin</artifactId><version>3.1.4</version></plugin>
+        <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-resources-plugin</artifactId><version>3.5.0</version></plugin>
+        <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-jar-plugin</artifactId><version>3.5.1</version></plugin>
+        <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-install-plugin</artifactId><version>3.2.0</version></plugin>
         <plugin>
-          <groupId>org.apache.maven.plugins</groupId><artifactId>maven-surefire-plugin</artifactId><version>3.5.4</version>
+          <groupId>org.apache.maven.plugins</groupId><artifactId>maven-surefire-plugin</artifactId><version>3.7.0</version>
           <configuration>
             <trimStackTrace>false</trimStackTrace>
             <forkCount>${test.forks}</forkCount>
-            <argLine>-XX:+EnableDynamicAgentLoading -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dfork=${surefire.forkNumber} -Dseeds=${seeds}</argLine>
+            <argLine>${test.jvm.flags} -XX:+EnableDynamicAgentLoading -Dfork=${surefire.forkNumber} -Dseeds=${seeds}</argLine>
           </configuration>
         </plugin>
         <plugin>
-          <groupId>org.apache.maven.plugins</groupId><artifactId>maven-failsafe-plugin</artifactId><version>3.5.4</version>
+          <groupId>org.apache.maven.plugins</groupId><artifactId>maven-failsafe-plugin</artifactId><version>3.7.0</version>
           <configuration>
             <trimStackTrace>false</trimStackTrace>
-            <!-- The optimizing compiler would take CPU time from the servers. -->
-            <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
+            <argLine>${test.jvm.flags}</argLine>
           </configuration>
         </plugin>
         <plugin>
-          <groupId>org.apache.maven.plugins</groupId><artifactId>maven-dependency-plugin</artifactId><version>3.9.0</version>
+          <groupId>org.apache.maven.plugins</groupId><artifactId>maven-dependency-plugin</artifactId><version>3.11.0</version>
           <executions>
             <execution>
               <id>lib</id><phase>prepare-package</phase>
@@ -223,15 +226,15 @@
           </executions>
         </plugin>
         <plugin>
-          <groupId>io.github.ascopes</groupId><artifactId>protobuf-maven-plugin</artifactId><version>3.10.2</version>
-          <configuration><protocVersion>${protobuf.version}</protocVersion></configuration>
+          <groupId>io.github.ascopes</groupId><artifactId>protobuf-maven-plugin</artifactId><version>5.1.14</version>
+          <configuration><protoc>${protobuf.version}</protoc></configuration>
           <executions><execution><goals><goal>generate</goal></goals></execution></executions>
         </plugin>
       </plugins>
     </pluginManagement>
     <plugins>
       <plugin>
-        <groupId>com.diffplug.spotless</groupId><artifactId>spotless-maven-plugin</artifactId><version>3.11.0</version>
+        <groupId>com.diffplug.spotless</groupId><artifactId>spotless-maven-plugin</artifactId><version>3.12.0</version>
         <configuration>
           <java>
             <palantirJavaFormat><version>2.103.0</version><formatJavadoc>false</formatJavadoc></palantirJavaFormat>
@@ -242,14 +245,14 @@
         <executions><execution><goals><goal>check</goal></goals><phase>verify</phase></execution></executions>
       </plugin>
       <plugin>
-        <groupId>org.apache.maven.plugins</groupId><artifactId>maven-enforcer-plugin</artifactId><version>3.6.2</version>
+        <groupId>org.apache.maven.plugins</groupId><artifactId>maven-enforcer-plugin</artifactId><version>3.8.0</version>
         <executions>
           <execution>
             <id>rules</id><goals><goal>enforce</goal></goals>
             <configuration>
               <rules>
-                <requireMavenVersion><version>[3.8,)</version></requireMavenVersion>
-                <requireJavaVersion><version>[17,)</version></requireJavaVersion>
+                <requireMavenVersion><version>[3.10,)</version></requireMavenVersion>
+                <requireJavaVersion><version>[25,)</version></requireJavaVersion>
                 <bannedDependencies>
                   <excludes>
                     <exclude>com.alipay.sofa:hessian</exclude>
@@ -359,7 +362,7 @@
       <build>
         <plugins>
           <plugin>
-            <groupId>org.pitest</groupId><artifactId>pitest-maven</artifactId><version>1.30.0</version>
+            <groupId>org.pitest</groupId><artifactId>pitest-maven</artifactId><version>1.30.2</version>
             <dependencies>
               <dependency><groupId>org.pitest</groupId><artifactId>pitest-junit5-plugin</artifactId><version>1.2.3</version></dependency>
             </dependencies>

@@ -93,7 +93,7 @@
         <plugins>
           <!-- Manual pages and the completion script are generated from the commands. -->
           <plugin>
-            <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.5.0</version>
+            <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.8.1</version>
             <executions>
               <execution>
                 <id>manual</id><phase>prepare-package</phase><goals><goal>java</goal></goals>

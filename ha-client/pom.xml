@@ -9,6 +9,7 @@
   <description>Socket factories and a DataSource that connect JDBC applications to the primary of an HA Arbiter group.</description>
 
   <properties>
+    <!-- It runs inside applications, whose Java version the operator of the databases does not choose. -->
     <maven.compiler.release>11</maven.compiler.release>
     <test.forks>1</test.forks>
   </properties>
@@ -17,7 +18,8 @@
   <dependencies>
     <dependency><groupId>org.jspecify</groupId><artifactId>jspecify</artifactId><scope>provided</scope></dependency>
     <dependency><groupId>com.mysql</groupId><artifactId>mysql-connector-j</artifactId><scope>provided</scope></dependency>
-    <dependency><groupId>org.mariadb.jdbc</groupId><artifactId>mariadb-java-client</artifactId><scope>provided</scope></dependency>
+    <!-- The last series that runs on Java 11. The system tests use the newest. -->
+    <dependency><groupId>org.mariadb.jdbc</groupId><artifactId>mariadb-java-client</artifactId><version>3.5.11</version><scope>provided</scope></dependency>
   </dependencies>
 
   <build>
@@ -34,7 +36,7 @@
         <plugins>
           <plugin>
             <!-- A POM without the parent, which is not published, and without the parent's repository, which is a directory of the checkout. -->
-            <groupId>org.codehaus.mojo</groupId><artifactId>flatten-maven-plugin</artifactId><version>1.7.3</version>
+            <groupId>org.codehaus.mojo</groupId><artifactId>flatten-maven-plugin</artifactId><version>1.10.2</version>
             <executions>
               <execution>
                 <id>pom</id><phase>package</phase><goals><goal>flatten</goal></goals>
@@ -49,11 +51,11 @@
             </executions>
           </plugin>
           <plugin>
-            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-source-plugin</artifactId><version>3.3.1</version>
+            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-source-plugin</artifactId><version>3.5.0</version>
             <executions><execution><id>sources</id><goals><goal>jar-no-fork</goal></goals></execution></executions>
           </plugin>
           <plugin>
-            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-javadoc-plugin</artifactId><version>3.11.3</version>
+            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-javadoc-plugin</artifactId><version>3.12.0</version>
             <executions>
               <execution>
                 <id>javadoc</id><goals><goal>jar</goal></goals>

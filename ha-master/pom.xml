@@ -11,7 +11,7 @@
   <name>HA Arbiter: the quorum that decides</name>
 
   <properties>
-    <commonmark.version>0.24.0</commonmark.version>
+    <commonmark.version>0.33.0</commonmark.version>
     <package.component>master</package.component>
     <package.rpm-requires>openssl</package.rpm-requires>
     <package.tool>archive-classes.sh</package.tool>
@@ -39,7 +39,7 @@
       </exclusions>
     </dependency>
     <dependency>
-      <!-- The native library for Linux with glibc only: 20 MB, not 61. -->
+      <!-- The version that jraft is built against. The native library for Linux with glibc only: 20 MB, not 61. -->
       <groupId>org.rocksdb</groupId><artifactId>rocksdbjni</artifactId><version>8.8.1</version><classifier>linux64</classifier>
     </dependency>
     <dependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-java</artifactId></dependency>
@@ -60,9 +60,9 @@
     <!-- Builds certificates, for which the JDK has no API. The JDK still does all cryptography. -->
     <dependency><groupId>org.bouncycastle</groupId><artifactId>bcpkix-jdk18on</artifactId></dependency>
     <!-- Sends the scheduled reports. 2.0.3 and older allow SMTP injection (CVE-2025-7962). -->
-    <dependency><groupId>org.eclipse.angus</groupId><artifactId>angus-mail</artifactId><version>2.0.4</version><scope>runtime</scope></dependency>
-    <dependency><groupId>jakarta.mail</groupId><artifactId>jakarta.mail-api</artifactId><version>2.1.3</version></dependency>
-    <dependency><groupId>jakarta.activation</groupId><artifactId>jakarta.activation-api</artifactId><version>2.1.3</version></dependency>
+    <dependency><groupId>org.eclipse.angus</groupId><artifactId>angus-mail</artifactId><version>2.0.5</version><scope>runtime</scope></dependency>
+    <dependency><groupId>jakarta.mail</groupId><artifactId>jakarta.mail-api</artifactId><version>2.1.5</version></dependency>
+    <dependency><groupId>jakarta.activation</groupId><artifactId>jakarta.activation-api</artifactId><version>2.1.4</version></dependency>
     <dependency><groupId>info.picocli</groupId><artifactId>picocli</artifactId></dependency>
     <dependency><groupId>io.prometheus</groupId><artifactId>simpleclient</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>

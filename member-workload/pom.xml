@@ -14,31 +14,31 @@
     <package.component>member</package.component>
     <package.command>member</package.command>
     <package.command-directory>bin</package.command-directory>
-    <flyway.version>13.13.0</flyway.version>
-    <opentelemetry.version>1.68.0</opentelemetry.version>
+    <flyway.version>13.15.0</flyway.version>
+    <opentelemetry.version>1.69.0</opentelemetry.version>
   </properties>
 
   <!-- The parent manages only libraries that the arbiter uses too. Nothing here affects the versions in the arbiter's packages. -->
   <dependencyManagement>
     <dependencies>
       <dependency>
-        <groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>42.7.13</version>
+        <groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>42.7.15</version>
         <exclusions><exclusion><groupId>org.checkerframework</groupId><artifactId>checker-qual</artifactId></exclusion></exclusions>
       </dependency>
       <dependency><groupId>com.zaxxer</groupId><artifactId>HikariCP</artifactId><version>7.1.0</version></dependency>
-      <dependency><groupId>redis.clients.authentication</groupId><artifactId>redis-authx-core</artifactId><version>0.1.1-beta2</version></dependency>
+      <dependency><groupId>redis.clients.authentication</groupId><artifactId>redis-authx-core</artifactId><version>0.2.0</version></dependency>
       <dependency><groupId>org.hdrhistogram</groupId><artifactId>HdrHistogram</artifactId><version>2.2.2</version></dependency>
       <!-- The client needs only these. Its declared dependencies would add netty-all, an old JSON library and 80 more. -->
       <dependency>
-        <groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-client</artifactId><version>5.5.0</version>
+        <groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-client</artifactId><version>5.5.1</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency>
-        <groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-remoting</artifactId><version>5.5.0</version>
+        <groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-remoting</artifactId><version>5.5.1</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency>
-        <groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-common</artifactId><version>5.5.0</version>
+        <groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-common</artifactId><version>5.5.1</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency>
@@ -46,27 +46,27 @@
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency>
-        <groupId>com.alibaba.fastjson2</groupId><artifactId>fastjson2</artifactId><version>2.0.64</version>
+        <groupId>com.alibaba.fastjson2</groupId><artifactId>fastjson2</artifactId><version>2.0.67</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency>
-        <groupId>com.google.guava</groupId><artifactId>guava</artifactId><version>33.5.0-jre</version>
+        <groupId>com.google.guava</groupId><artifactId>guava</artifactId><version>33.8.0-jre</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency>
-        <groupId>org.apache.commons</groupId><artifactId>commons-lang3</artifactId><version>3.18.0</version>
+        <groupId>org.apache.commons</groupId><artifactId>commons-lang3</artifactId><version>3.22.0</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency>
-        <groupId>commons-codec</groupId><artifactId>commons-codec</artifactId><version>1.13</version>
+        <groupId>commons-codec</groupId><artifactId>commons-codec</artifactId><version>1.23.0</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency>
-        <groupId>commons-validator</groupId><artifactId>commons-validator</artifactId><version>1.10.0</version>
+        <groupId>commons-validator</groupId><artifactId>commons-validator</artifactId><version>1.11.0</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency>
-        <groupId>commons-logging</groupId><artifactId>commons-logging</artifactId><version>1.3.5</version>
+        <groupId>commons-logging</groupId><artifactId>commons-logging</artifactId><version>1.4.0</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency>
@@ -86,7 +86,7 @@
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency>
-        <groupId>com.alibaba.csp</groupId><artifactId>sentinel-core</artifactId><version>1.8.9</version>
+        <groupId>com.alibaba.csp</groupId><artifactId>sentinel-core</artifactId><version>1.8.10</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency><groupId>org.flywaydb</groupId><artifactId>flyway-core</artifactId><version>${flyway.version}</version></dependency>
@@ -95,7 +95,7 @@
         <groupId>com.github.kagkarlsson</groupId><artifactId>db-scheduler</artifactId><version>16.12.0</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
-      <dependency><groupId>com.alibaba.csp</groupId><artifactId>sentinel-parameter-flow-control</artifactId><version>1.8.9</version></dependency>
+      <dependency><groupId>com.alibaba.csp</groupId><artifactId>sentinel-parameter-flow-control</artifactId><version>1.8.10</version></dependency>
       <dependency>
         <groupId>io.github.resilience4j</groupId><artifactId>resilience4j-circuitbreaker</artifactId><version>2.4.0</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>

@@ -23,41 +23,41 @@
     <!-- Clients of Redis Sentinel, as applications use them. -->
     <dependency><groupId>io.lettuce</groupId><artifactId>lettuce-core</artifactId><scope>test</scope></dependency>
     <dependency>
-      <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-jdbc</artifactId><version>3.5.16</version><scope>test</scope>
+      <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-jdbc</artifactId><version>4.2.1</version><scope>test</scope>
       <exclusions><exclusion><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-logging</artifactId></exclusion></exclusions>
     </dependency>
+    <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-flyway</artifactId><version>4.2.1</version><scope>test</scope></dependency>
     <!-- Libraries that applications use with ha-client; connect-application.md lists their versions. -->
-    <dependency><groupId>com.alibaba</groupId><artifactId>druid</artifactId><version>1.2.27</version><scope>test</scope></dependency>
-    <dependency><groupId>org.apache.tomcat</groupId><artifactId>tomcat-jdbc</artifactId><version>10.1.55</version><scope>test</scope></dependency>
+    <dependency><groupId>com.alibaba</groupId><artifactId>druid</artifactId><version>1.2.28</version><scope>test</scope></dependency>
+    <dependency><groupId>org.apache.tomcat</groupId><artifactId>tomcat-jdbc</artifactId><version>11.0.30</version><scope>test</scope></dependency>
+    <dependency><groupId>org.apache.commons</groupId><artifactId>commons-dbcp2</artifactId><version>2.14.0</version><scope>test</scope></dependency>
+    <dependency><groupId>org.flywaydb</groupId><artifactId>flyway-mysql</artifactId><version>13.15.0</version><scope>test</scope></dependency>
     <dependency>
-      <groupId>org.apache.commons</groupId><artifactId>commons-dbcp2</artifactId><version>2.13.0</version><scope>test</scope>
-      <!-- Spring brings its own implementation. -->
-      <exclusions><exclusion><groupId>commons-logging</groupId><artifactId>commons-logging</artifactId></exclusion></exclusions>
-    </dependency>
-    <dependency><groupId>org.flywaydb</groupId><artifactId>flyway-mysql</artifactId><version>11.7.2</version><scope>test</scope></dependency>
-    <dependency>
-      <groupId>org.liquibase</groupId><artifactId>liquibase-core</artifactId><version>4.31.1</version><scope>test</scope>
+      <groupId>org.liquibase</groupId><artifactId>liquibase-core</artifactId><version>5.0.5</version><scope>test</scope>
       <!-- Its version is banned, and the member service brings a newer one. -->
       <exclusions><exclusion><groupId>org.apache.commons</groupId><artifactId>commons-lang3</artifactId></exclusion></exclusions>
     </dependency>
-    <dependency><groupId>org.jooq</groupId><artifactId>jooq</artifactId><version>3.19.35</version><scope>test</scope></dependency>
-    <dependency><groupId>org.mybatis</groupId><artifactId>mybatis</artifactId><version>3.5.19</version><scope>test</scope></dependency>
-    <dependency><groupId>org.hibernate.orm</groupId><artifactId>hibernate-core</artifactId><version>6.6.53.Final</version><scope>test</scope></dependency>
+    <dependency><groupId>org.jooq</groupId><artifactId>jooq</artifactId><version>3.21.10</version><scope>test</scope></dependency>
+    <dependency><groupId>org.mybatis</groupId><artifactId>mybatis</artifactId><version>3.6.0</version><scope>test</scope></dependency>
+    <dependency><groupId>org.hibernate.orm</groupId><artifactId>hibernate-core</artifactId><version>7.4.18.Final</version><scope>test</scope></dependency>
     <!-- Hibernate's version. Another library would select 1.3, whose classes are in javax. -->
     <dependency><groupId>jakarta.transaction</groupId><artifactId>jakarta.transaction-api</artifactId><version>2.0.1</version><scope>test</scope></dependency>
     <dependency><groupId>org.redisson</groupId><artifactId>redisson</artifactId><scope>test</scope></dependency>
     <!-- A browser for the console. -->
-    <dependency><groupId>org.seleniumhq.selenium</groupId><artifactId>selenium-chrome-driver</artifactId><version>4.53.0</version><scope>test</scope></dependency>
-    <dependency><groupId>org.seleniumhq.selenium</groupId><artifactId>selenium-support</artifactId><version>4.53.0</version><scope>test</scope></dependency>
+    <dependency><groupId>org.seleniumhq.selenium</groupId><artifactId>selenium-chrome-driver</artifactId><version>4.55.0</version><scope>test</scope></dependency>
+    <dependency><groupId>org.seleniumhq.selenium</groupId><artifactId>selenium-support</artifactId><version>4.55.0</version><scope>test</scope></dependency>
     <!-- Only for its copy of axe-core, the accessibility checker. -->
     <dependency>
-      <groupId>com.deque.html.axe-core</groupId><artifactId>selenium</artifactId><version>4.10.2</version><scope>test</scope>
+      <groupId>com.deque.html.axe-core</groupId><artifactId>selenium</artifactId><version>4.14.1</version><scope>test</scope>
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
     <!-- Validates API responses against the OpenAPI description. The excluded libraries are for YAML schemas and dates. -->
     <dependency>
-      <groupId>com.networknt</groupId><artifactId>json-schema-validator</artifactId><version>1.5.9</version><scope>test</scope>
-      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+      <groupId>com.networknt</groupId><artifactId>json-schema-validator</artifactId><version>3.0.9</version><scope>test</scope>
+      <exclusions>
+        <exclusion><groupId>tools.jackson.dataformat</groupId><artifactId>*</artifactId></exclusion>
+        <exclusion><groupId>com.ethlo.time</groupId><artifactId>itu</artifactId></exclusion>
+      </exclusions>
     </dependency>
     <dependency><groupId>com.tngtech.archunit</groupId><artifactId>archunit-junit5</artifactId><scope>test</scope></dependency>
   </dependencies>
@@ -75,7 +75,7 @@
       </plugin>
       <plugin>
         <!-- System tests start hundreds of masters and agents. They use CDS archives, as installed ones do. -->
-        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.5.0</version>
+        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.8.1</version>
         <executions>
           <execution>
             <phase>pre-integration-test</phase><goals><goal>exec</goal></goals>

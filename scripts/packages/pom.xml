@@ -61,7 +61,7 @@
           </executions>
         </plugin>
         <plugin>
-          <groupId>org.vafer</groupId><artifactId>jdeb</artifactId><version>1.14</version>
+          <groupId>org.vafer</groupId><artifactId>jdeb</artifactId><version>1.15</version>
           <executions>
             <execution>
               <id>deb</id><phase>package</phase><goals><goal>jdeb</goal></goals>
@@ -139,7 +139,7 @@
                 <skipSigning>true</skipSigning>
                 <attach>false</attach>
                 <requires>
-                  <require><name>(java-17-headless or java-21-headless)</name></require>
+                  <require><name>jre-25-headless</name></require>
                   <require><name>bash</name></require>
                   <require><name>${package.rpm-requires}</name></require>
                 </requires>
@@ -213,7 +213,7 @@ fi
           </executions>
         </plugin>
         <plugin>
-          <groupId>com.google.cloud.tools</groupId><artifactId>jib-maven-plugin</artifactId><version>3.5.2</version>
+          <groupId>com.google.cloud.tools</groupId><artifactId>jib-maven-plugin</artifactId><version>3.5.4</version>
           <executions><execution><id>image</id><phase>package</phase><goals><goal>dockerBuild</goal></goals></execution></executions>
           <configuration>
             <from>
@@ -258,7 +258,7 @@ fi
         <plugins>
           <plugin>
             <!-- dpkg and RPM sort 1.0.0~rc.1 before 1.0.0. File names keep the hyphen, because release hosts rename files with a tilde. -->
-            <groupId>org.codehaus.mojo</groupId><artifactId>build-helper-maven-plugin</artifactId><version>3.6.2</version>
+            <groupId>org.codehaus.mojo</groupId><artifactId>build-helper-maven-plugin</artifactId><version>3.9.1</version>
             <executions>
               <execution>
                 <id>sortable-version</id><goals><goal>regex-property</goal></goals>

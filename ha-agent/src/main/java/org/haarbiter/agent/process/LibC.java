@@ -4,7 +4,7 @@ import com.sun.jna.LastErrorException;
 import com.sun.jna.Native;
 import com.sun.jna.Pointer;
 
-/** The system calls for which Java 17 has no API. Every failure is a {@link LastErrorException} with the errno. */
+/** The system calls for which Java has no API. Every failure is a {@link LastErrorException} with the errno. */
 final class LibC {
     static final int EPERM = 1;
     static final int ENOENT = 2;

@@ -31,8 +31,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends requests to join ports, each on a new connection. It uses a plain socket, because the JDK 17 HTTP client cannot
- * choose its source address, and would add threads and classes to every agent. Calls block. Immutable.
+ * Sends requests to join ports, each on a new connection. It uses a plain socket, because the JDK's HTTP client would
+ * add threads and classes to every agent. Calls block. Immutable.
  *
  * @param context the trusted CAs, and the client certificate if there is one
  * @param verifier returns why the server must not receive the request; null to send it

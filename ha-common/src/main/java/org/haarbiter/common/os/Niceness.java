@@ -11,7 +11,7 @@ import org.haarbiter.common.model.text.ErrorText;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Sets thread scheduling priorities with setpriority(2), for which Java 17 has no API. Thread-safe. */
+/** Sets thread scheduling priorities with setpriority(2), for which Java has no API. Thread-safe. */
 public final class Niceness {
     private static final Logger LOG = LoggerFactory.getLogger(Niceness.class);
     private static final int PRIO_PROCESS = 0;

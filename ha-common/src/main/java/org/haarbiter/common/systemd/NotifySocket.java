@@ -8,7 +8,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Sends datagrams to a Unix socket, which Java 17 does not support. Never blocks. Not thread-safe.
+ * Sends datagrams to a Unix socket, which Java does not support. Never blocks. Not thread-safe.
  *
  * <p>This class uses JNA, which is loaded anyway. Loading junixsocket 2.10.1 as well was measured at 270 classes, 3.6
  * MB of resident memory and 135 ms of CPU time for each process.

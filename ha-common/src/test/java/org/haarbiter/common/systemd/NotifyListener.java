@@ -11,7 +11,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 
-/** The service manager's end of NOTIFY_SOCKET, a Unix datagram socket that Java 17 cannot bind. Not thread-safe. */
+/** The service manager's end of NOTIFY_SOCKET, a Unix datagram socket that Java cannot bind. Not thread-safe. */
 public final class NotifyListener implements AutoCloseable {
     private static final int AF_UNIX = 1;
     private static final int SOCK_DGRAM_CLOEXEC = 0x80002;

@@ -649,10 +649,6 @@ final class ScenarioAgent {
                         new VirtualIpStatus(virtualIps, false, reports(ProblemCode.VIRTUAL_IP_UNAVAILABLE))));
     }
 
-    /**
-     * The UUID of db1 is all a's, that of db2 all b's, and so on, so their transactions are {@code a:1} and {@code
-     * b:1}.
-     */
     /** The connection of a member, or of a client at another address that gives no identity. */
     private ReplicaConnections.Connection connection(String client) {
         boolean isMember = client.startsWith("db");

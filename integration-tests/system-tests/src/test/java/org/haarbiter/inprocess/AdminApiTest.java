@@ -6,9 +6,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.networknt.schema.JsonSchemaFactory;
-import com.networknt.schema.SpecVersion;
-import com.networknt.schema.ValidationMessage;
+import com.networknt.schema.InputFormat;
+import com.networknt.schema.SchemaRegistry;
+import com.networknt.schema.SpecificationVersion;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -27,7 +27,6 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -433,7 +432,7 @@ class AdminApiTest {
     }
 
     /** Validates a body. Unlike a client, this test also rejects fields that the description does not list. */
-    private Set<ValidationMessage> violations(JsonNode message, JsonNode body) {
+    private List<?> violations(JsonNode message, JsonNode body) {
         ObjectNode components = description.path("components").deepCopy();
         for (JsonNode schema : components.path("schemas")) {
             if (schema.has("properties")) {
@@ -442,9 +441,9 @@ class AdminApiTest {
         }
         ObjectNode schema = message.at("/content/application~1json/schema").deepCopy();
         schema.set("components", components);
-        return JsonSchemaFactory.getInstance(SpecVersion.VersionFlag.V202012)
-                .getSchema(schema)
-                .validate(body);
+        return SchemaRegistry.withDefaultDialect(SpecificationVersion.DRAFT_2020_12)
+                .getSchema(schema.toString())
+                .validate(body.toString(), InputFormat.JSON);
     }
 
     private List<Operation> operations() {

@@ -325,7 +325,6 @@ final class MemoryArbiter implements AutoCloseable {
         return found;
     }
 
-    /** The value of a master's problem metric for this code and severity; 0 if there is no such series. */
     /** The values of all series of one of the leader's metrics. */
     List<Double> leaderMetric(String name) {
         return Collections.list(
@@ -337,6 +336,7 @@ final class MemoryArbiter implements AutoCloseable {
                 .toList();
     }
 
+    /** The value of a master's problem metric for this code and severity; 0 if there is no such series. */
     double problemCount(String master, ProblemCode code, String severity) {
         return problemCount(master, GROUP, code, severity);
     }

@@ -98,6 +98,8 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
     /** The server process that was drained and not promoted since; empty for none. */
     private volatile String drainedInstance = "";
 
+    // The parts only store the engine. They first call it in a probe or a command.
+    @SuppressWarnings("this-escape")
     protected SqlEngine(MysqlSettings settings, SqlDialect dialect, UnmanagedChannels.Dialect channelDialect) {
         this.serverProbe = new SqlProbe(settings, dialect, this::statusReader, new ProbeListener());
         this.local = serverProbe.localServer();

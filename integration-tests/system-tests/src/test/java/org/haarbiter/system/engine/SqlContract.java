@@ -1579,10 +1579,6 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         assertThat(rows(oldPrimary)).contains(107L);
     }
 
-    /**
-     * A deadlock: the end of the rebuild waits for commits, the commits wait for a replica, and the only replica waits
-     * for the rebuild.
-     */
     /** What the masters assume of a former primary that was restored, and so lacks its own writes. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
@@ -1601,6 +1597,10 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 .isEqualTo(sendsAcks && replica.engine.capabilities().protocol().refetchesOwnWritesWithAcks());
     }
 
+    /**
+     * A deadlock: the end of the rebuild waits for commits, the commits wait for a replica, and the only replica waits
+     * for the rebuild.
+     */
     @Test
     void waitingCommitsDoNotBlockRebuildOfOnlyReplica() throws Exception {
         startLosslessGroup(2);

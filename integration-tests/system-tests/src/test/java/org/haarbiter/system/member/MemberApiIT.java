@@ -5,8 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.networknt.schema.JsonSchemaFactory;
-import com.networknt.schema.SpecVersion;
+import com.networknt.schema.InputFormat;
+import com.networknt.schema.SchemaRegistry;
+import com.networknt.schema.SpecificationVersion;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -205,9 +206,9 @@ class MemberApiIT {
             ObjectNode schema =
                     described.path("content").path(type).path("schema").deepCopy();
             schema.set("components", description.path("components"));
-            assertThat(JsonSchemaFactory.getInstance(SpecVersion.VersionFlag.V202012)
-                            .getSchema(schema)
-                            .validate(JSON.readTree(response.body())))
+            assertThat(SchemaRegistry.withDefaultDialect(SpecificationVersion.DRAFT_2020_12)
+                            .getSchema(schema.toString())
+                            .validate(response.body(), InputFormat.JSON))
                     .as("%s", response)
                     .isEmpty();
         }
@@ -377,7 +378,6 @@ class MemberApiIT {
         assertThat(getFrom(remote, 8000, "/readyz")).startsWith("HTTP/1.1 200");
     }
 
-    /** Java 17's HTTP client cannot choose its source address. */
     private static String getFrom(String source, int port, String path) throws IOException {
         try (Socket socket = new Socket(HOST, port, InetAddress.getAllByName(source)[0], 0)) {
             socket.setSoTimeout((int) TIMEOUT.toMillis());
