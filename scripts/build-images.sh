@@ -10,8 +10,8 @@ usage: scripts/build-images.sh
 Builds the images PREFIXmaster, PREFIXagent and PREFIXcli, tagged with the project's version and with "latest".
 
   HA_IMAGE_PREFIX  The prefix of the names, such as registry.example/ha-arbiter/ (default: ha-arbiter/).
-  HA_OS_IMAGE      The base image: Debian or Ubuntu (default: debian:12-slim).
-  HA_JDK_IMAGE     The image whose jlink creates the Java runtime (default: eclipse-temurin:17-jdk).
+  HA_OS_IMAGE      The base image: Debian or Ubuntu (default: debian:13-slim).
+  HA_JDK_IMAGE     The image whose jlink creates the Java runtime (default: eclipse-temurin:25-jdk).
 USAGE
 }
 
@@ -40,7 +40,7 @@ logged() {
 
 cd "$home"
 logged "the base image" docker build --network host --tag "${prefix}base" \
-  --build-arg "OS_IMAGE=${HA_OS_IMAGE:-debian:12-slim}" --build-arg "JDK_IMAGE=${HA_JDK_IMAGE:-eclipse-temurin:17-jdk}" "$context"
+  --build-arg "OS_IMAGE=${HA_OS_IMAGE:-debian:13-slim}" --build-arg "JDK_IMAGE=${HA_JDK_IMAGE:-eclipse-temurin:25-jdk}" "$context"
 logged "the images" mvn -B -ntp -Pimages -DskipTests "-Dimage.prefix=$prefix" \
   "-Dimage.architecture=$(docker image inspect --format '{{.Architecture}}' "${prefix}base")" -pl ha-master,ha-agent,ha-cli -am package
 for component in master agent cli; do

@@ -26,6 +26,19 @@ find_program() {
   fi
 }
 
+# require_java PROGRAM: exits if it is too old, of which Java would only name a class file version. It reads the file
+# "release" of the installation, because starting another JVM would delay a fence.
+require_java() {
+  local path line
+  path=$(readlink -f "$(command -v "$1")") && [ -r "${path%/bin/java}/release" ] || return 0
+  while IFS= read -r line; do
+    if [[ $line =~ ^JAVA_VERSION=\"(([0-9]+)[^\"]*) ]] && [ "${BASH_REMATCH[2]}" -lt 25 ]; then
+      echo "${0##*/} needs Java 25 or newer, but $path is Java ${BASH_REMATCH[1]}. Install Java 25, and make it the default or set JAVA_HOME to it." >&2
+      exit 2
+    fi
+  done <"${path%/bin/java}/release"
+}
+
 # launch MODULE MAIN-CLASS JVM-FLAGS... -- ARGUMENTS...
 # HA_ARBITER_JAVA_OPTIONS adds flags; if a flag is repeated, Java uses the last.
 # If $niceness is set and this user is allowed to, runs at that priority, so that database load cannot delay failover.
@@ -38,8 +51,11 @@ launch() {
     shift
   done
   shift
-  local jar libraries archive more
+  local jar libraries archive more java=${JAVA_HOME:+$JAVA_HOME/bin/}java
   find_program "$module"
+  require_java "$java"
+  # Otherwise Java warns at each start: JNA and RocksDB load native code, and jraft and Protobuf use sun.misc.Unsafe.
+  flags+=(--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow)
   # JNA would unpack its native library into the user's home, where the database, which runs as the same user, could
   # replace it. An image has no such directory, and shares no home.
   if [ -d "$libraries/com/sun/jna" ]; then
@@ -63,5 +79,5 @@ launch() {
   if [ -n "${niceness:-}" ] && [ "$(nice -n "$niceness" nice 2>/dev/null)" = "$niceness" ]; then
     priority=(nice -n "$niceness")
   fi
-  exec ${priority[@]+"${priority[@]}"} "${JAVA_HOME:+$JAVA_HOME/bin/}java" "${flags[@]}" -cp "$jar:$libraries/*" "$main" "$@"
+  exec ${priority[@]+"${priority[@]}"} "$java" "${flags[@]}" -cp "$jar:$libraries/*" "$main" "$@"
 }

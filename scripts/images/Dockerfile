@@ -4,9 +4,9 @@ ARG JDK_IMAGE
 ARG OS_IMAGE
 
 FROM ${JDK_IMAGE} AS runtime
-# jdeps does not find the last three modules, which are loaded as services or by reflection.
+# jdeps does not find the last module, which is loaded by reflection.
 RUN jlink --output /opt/java --no-header-files --no-man-pages --add-modules \
-  java.logging,java.management,java.naming,java.net.http,java.security.sasl,java.sql,jdk.jfr,jdk.management,jdk.unsupported,jdk.crypto.ec,jdk.net,jdk.random \
+  java.logging,java.management,java.naming,java.net.http,java.security.sasl,java.sql,jdk.jfr,jdk.management,jdk.unsupported,jdk.net \
   && /opt/java/bin/java -Xshare:dump >/dev/null
 
 FROM ${OS_IMAGE}
