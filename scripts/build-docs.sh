@@ -11,7 +11,7 @@ usage: scripts/build-docs.sh [--check | --serve]
   --check      Only check the links.
   --serve      Build the site, and serve it at http://localhost:4173/ until Ctrl-C.
 
-Installs Node.js and npm if they are missing, and VitePress into target/docs-build. The exit code is 1 if a link points to
+Needs Node.js 26, and installs VitePress into target/docs-build. The exit code is 1 if a link points to
 a file or a heading that does not exist, or if docs/README.md does not list a page.
 EOF
 }
@@ -26,9 +26,7 @@ case ${1:-} in
   *) die "unknown option '$1' (expected --check, --serve, --help or no option)" ;;
 esac
 
-{ command -v node >/dev/null && command -v npm >/dev/null; } || "$home/scripts/install-servers.sh" node
-version=$(node --version)
-printf '%s\n' v18.17.0 "$version" | sort --check=quiet --version-sort || die "Node.js 18.17 or newer is required, found $version"
+"$home/scripts/install-servers.sh" node >/dev/null
 
 source=$home/scripts/docs-site
 work=$home/target/docs-build
