@@ -74,7 +74,7 @@ prepare_containers() {
     export DOCKER_CONFIG=$servers_dir/docker-compose/config
   fi
   stand_in HA_OS_IMAGE debian debian
-  stand_in HA_JDK_IMAGE jdk servers
+  stand_in HA_JDK_IMAGE jdk debian-13
   stand_in HA_MYSQL_IMAGE mysql mysql
   stand_in HA_MARIADB_IMAGE mariadb servers
   stand_in HA_REDIS_IMAGE redis servers

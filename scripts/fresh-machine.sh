@@ -9,9 +9,9 @@ usage() {
   cat <<'EOF'
 usage: scripts/fresh-machine.sh 12|13 root|sudo|sudo-apt COMMAND
 
-Runs a shell command, such as scripts/test.sh, in a copy of this checkout in a new container: Debian 12 with Java 17, or Debian 13 with
-Java 21. The container has Docker's default capabilities and a /dev/shm of 64 MB. It shares this host's network, and gets a copy of
-its ~/.m2, its local certificate authorities and its settings for APT's downloads.
+Runs a shell command, such as scripts/test.sh, in a copy of this checkout in a new container: Debian 13 with its own Java 25, or
+Debian 12 with this host's JDK. Both get this host's Maven. The container has Docker's default capabilities and a /dev/shm of 64 MB.
+It shares this host's network, and gets a copy of its ~/.m2, its local certificate authorities and its settings for APT's downloads.
 
   root      The command runs as root.
   sudo      It runs as an ordinary user with sudo.
@@ -36,6 +36,7 @@ enter() {
   tar --extract --directory "$directory/ha-arbiter"
   [ ! -d /mnt/m2 ] || cp -r /mnt/m2 "$directory/.m2"
   chown -R "$user:" "$directory"
+  ln -s /opt/*/bin/* /usr/local/bin
   echo "$APT_SETTINGS" >/etc/apt/apt.conf.d/99host
   update-ca-certificates >/dev/null
   su --login "$user" --command "cd ha-arbiter && { $2
@@ -51,6 +52,9 @@ image=HA_DEBIAN_$1_IMAGE authorities=/usr/local/share/ca-certificates
 APT_SETTINGS=$(apt-config dump | grep -E '^Acquire::(https?::|Check-)' || true)
 export APT_SETTINGS
 options=(--rm --interactive --network host --name "$name" --env APT_SETTINGS)
+installation_of() { dirname "$(dirname "$(readlink -f "$(command -v "$1")")")"; }
+options+=(--volume "$(installation_of mvn):/opt/maven:ro")
+[ "$1" = 13 ] || options+=(--volume "$(installation_of javac):/opt/java:ro")
 [ ! -d "$HOME/.m2" ] || options+=(--volume "$HOME/.m2:/mnt/m2:ro")
 [ ! -d "$authorities" ] || options+=(--volume "$authorities:$authorities:ro")
 tar --create --directory "$home" --exclude target --exclude node_modules . |

@@ -11,13 +11,12 @@
 #
 # These go into directories of their own below ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}, and do not touch the system.
 # Nothing is downloaded twice. To uninstall them, remove that directory.
-# - mysql and redis-newest (with Valkey) from Debian's unstable suite, and mariadb-11.8 (mariadb-newest) and java-21
-#   from Debian 13, through HA_DEBIAN_MIRROR, or else the Debian mirror of this machine's apt, or else the default one
-#   of mmdebstrap.
+# - mysql and redis-newest (with Valkey) from Debian's unstable suite, and mariadb-11.8 (mariadb-newest) from Debian 13,
+#   through HA_DEBIAN_MIRROR, or else the Debian mirror of this machine's apt, or else the default one of mmdebstrap.
 # - elasticsearch, opensearch and rocketmq from Maven Central, through the machine's Maven. The first two are their
-#   makers' test builds, without Elastic's licensed features and OpenSearch's plugins. OpenSearch runs on java-21.
+#   makers' test builds, without Elastic's licensed features and OpenSearch's plugins.
 # - middleware is ZooKeeper, Kafka, gRPC and Dubbo, also from Maven Central.
-# - ioredis (clients) from the npm registry, using the installed Node.js or Debian's.
+# - ioredis (clients) from the npm registry, using the installed Node.js 26.
 # - mysql-8 is MySQL 8.0 and 8.4 (or HA_MYSQLD_80 and HA_MYSQLD_84), from conda-forge. It needs micromamba; without it,
 #   the tests of these versions are listed as skipped. The same holds for java-11 (or HA_JAVA_11), which runs ha-client.
 #
@@ -90,7 +89,6 @@ search_good() {
 elasticsearch_good() { search_good "$1" elasticsearch 8.0; }
 opensearch_good() { search_good "$1" opensearch 3.0; }
 java_11_good() { "$1/bin/java" -version 2>&1 | grep 'version "11[."]' >/dev/null; }
-java_21_good() { "$1/bin/java" -version 2>&1 | grep 'version "21[."]' >/dev/null; }
 
 # present CHECK VARIABLE NAME CANDIDATE...: prints the server's location if a candidate passes the check.
 present() {
@@ -217,7 +215,6 @@ variable_of() {
     MySQL) printf HA_MYSQLD ;;
     'newest MariaDB') printf HA_NEW_MARIADBD ;;
     Valkey) printf HA_VALKEY_SERVER ;;
-    'Java 21') printf HA_JAVA_21 ;;
     *) printf HA_NEW_REDIS_SERVER ;;
   esac
 }
@@ -342,7 +339,7 @@ unpack_test_build() {
   rm -rf "$building"
   mkdir -p "$building"
   # Run outside this project, so that its Maven settings do not affect the download.
-  (cd "$building" && mvn -B -q -ntp -Dstyle.color=never org.apache.maven.plugins:maven-dependency-plugin:3.9.0:unpack -DoutputDirectory="$building" \
+  (cd "$building" && mvn -B -q -ntp -Dstyle.color=never org.apache.maven.plugins:maven-dependency-plugin:3.11.0:unpack -DoutputDirectory="$building" \
     -Dartifact="org.$program.distribution.integ-test-zip:$program:$version:zip") ||
     fail "Maven could not download $name $version. Check the network and the repositories in ~/.m2/settings.xml, or set $variable to an installation directory$(needed "$name")."
   # Neither runs as root, so other users need read access.
@@ -355,14 +352,13 @@ unpack_test_build() {
 
 install_elasticsearch() { unpack_test_build Elasticsearch 8.19.21; }
 
-install_opensearch() {
-  install_java_21
-  unpack_test_build OpenSearch 3.8.0
-}
+install_opensearch() { unpack_test_build OpenSearch 3.8.0; }
 
 # Debian has dropped it.
 install_java_11() {
   local prefix=$servers_dir/java-11 kind='a directory with bin/java'
+  # MariaDB Connector/J 4 needs Java 17.
+  maven_jars MariaDB-Connector-J-3 org.mariadb.jdbc:mariadb-java-client:3.5.11
   present java_11_good HA_JAVA_11 'Java 11' "$prefix" && return
   if ! command -v micromamba >/dev/null; then
     say "Java 11: not installed, so its test will be skipped. Install micromamba and run this script again, or set HA_JAVA_11 to its JAVA_HOME."
@@ -372,31 +368,6 @@ install_java_11() {
   conda_install "$prefix" openjdk=11 || fail "micromamba could not install Java 11. Check the network, or set HA_JAVA_11 to its JAVA_HOME."
   present java_11_good HA_JAVA_11 'Java 11' "$prefix" ||
     fail "$prefix/bin/java does not work. Remove that directory, and set HA_JAVA_11 to an installed Java 11."
-}
-
-# Debian 12 has no such package, and elsewhere it would replace the machine's default Java.
-install_java_21() {
-  local prefix=$servers_dir/java-21 kind='a directory with bin/java' loader building jvm link program
-  present java_21_good HA_JAVA_21 'Java 21' "$prefix" && return
-  unpack_from_debian 'Java 21' java-21 trixie openjdk-21-jre-headless
-  jvm=$(cd "$building" && echo usr/lib/jvm/java-21-openjdk-*)
-  while IFS= read -r link; do
-    ln -sfnr "$building$(readlink "$link")" "$link"
-  done < <(find "$building/$jvm" -lname '/etc/java-21-openjdk/*')
-  # The process's executable is the loader. Java finds its home from that path, and the agent recognizes a JVM by that
-  # name.
-  install -D "$building/$loader" "$building/$jvm/bin/loader/java"
-  # Java itself starts both programs, by their original paths.
-  for program in bin/java lib/jspawnhelper; do
-    mv "$building/$jvm/$program" "$building/$jvm/$program.real"
-    write_wrapper "$building/bin/${program#*/}" "$jvm/bin/loader/java" "$jvm/$program.real" ''
-    ln -sr "$building/bin/${program#*/}" "$building/$jvm/$program"
-  done
-  rm -rf "$prefix"
-  mv "$building" "$prefix"
-  # As the package's installation does. The product's CDS archives extend this one.
-  { "$prefix/bin/java" -Xshare:dump >/dev/null && present java_21_good HA_JAVA_21 'Java 21' "$prefix"; } ||
-    fail "$prefix/bin/java does not work. Remove that directory, and set HA_JAVA_21 to an installed Java 21."
 }
 
 # maven_jars NAME GROUP:ARTIFACT:VERSION...: downloads these jars and their dependencies into $servers_dir/name/lib.
@@ -416,7 +387,7 @@ maven_jars() {
       echo '<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>'
       echo "<groupId>local</groupId><artifactId>servers</artifactId><version>1</version><dependencies>$dependencies</dependencies></project>"
     } >"$building/pom.xml"
-    (cd "$building" && mvn -B -q -ntp -Dstyle.color=never org.apache.maven.plugins:maven-dependency-plugin:3.9.0:copy-dependencies \
+    (cd "$building" && mvn -B -q -ntp -Dstyle.color=never org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies \
       -DincludeScope=runtime -DoutputDirectory="$building/lib") ||
       fail "Maven could not download $name. Check the network and the repositories in ~/.m2/settings.xml."
     mv "$building" "$prefix"
@@ -424,7 +395,7 @@ maven_jars() {
   say "$name: $prefix"
 }
 
-install_rocketmq() { maven_jars RocketMQ org.apache.rocketmq:rocketmq-{namesrv,controller,broker,tools}:5.5.0; }
+install_rocketmq() { maven_jars RocketMQ org.apache.rocketmq:rocketmq-{namesrv,controller,broker,tools}:5.5.1; }
 
 # The other servers that endpoint checks are tested against.
 install_middleware() {
@@ -528,12 +499,6 @@ install_sysbench() {
   on_path sysbench >/dev/null || apt_install sysbench
 }
 
-# Java 17 on Debian 12, and Java 21 on Debian 13 and Ubuntu 24.04.
-install_build_tools() {
-  command -v javac >/dev/null || apt_install default-jdk-headless
-  command -v mvn >/dev/null || apt_install maven
-}
-
 # Four programs in two packages: Prometheus, promtool, Alertmanager and amtool.
 install_prometheus() {
   local program missing=()
@@ -568,10 +533,12 @@ install_ansible() {
   /usr/bin/python3 -c 'import apt' 2>/dev/null || apt_install python3-apt
 }
 
-# For ioredis and the documentation site.
+# For ioredis and the documentation site. Debian's is too old.
 install_node() {
-  on_path node >/dev/null || apt_install nodejs
-  on_path npm >/dev/null || apt_install npm
+  local version
+  version=$(node --version 2>/dev/null) || true
+  { at_least "${version#v}" 26 && on_path npm >/dev/null; } ||
+    fail "Node.js must be version 26 or newer, with npm, got ${version:-none}. Install it from nodejs.org, then run this script again."
 }
 
 install_clients() {
@@ -629,9 +596,9 @@ install_debian_hosts() {
   mmdebstrap --quiet --variant=apt --skip=cleanup/apt --dpkgopt=force-unsafe-io --aptopt='Acquire::Check-Valid-Until "false"' \
     --aptopt='APT::Default-Release "trixie"' --aptopt='APT::Install-Recommends "false"' \
     --aptopt='Binary::apt::APT::Keep-Downloaded-Packages "true"' \
-    --include=systemd-sysv,dbus,iproute2,procps,curl,openssl,logrotate,default-jre-headless \
+    --include=systemd-sysv,dbus,iproute2,procps,curl,openssl,logrotate,openjdk-25-jre-headless \
     --setup-hook="$add_sid" --customize-hook="$download mariadb-server mariadb-backup" --customize-hook="$download -t sid mysql-server" \
-    --customize-hook="$download -t sid openjdk-21-jre-headless" \
+    --customize-hook="$download -t sid openjdk-25-jre-headless" \
     trixie "$root.building" ${mirror:+"deb [signed-by=$keyring] $mirror trixie main"} ||
     fail "mmdebstrap could not create $root. Check the network and HA_DEBIAN_MIRROR, then run this script again."
   mv "$root.building" "$root"
@@ -646,12 +613,14 @@ need_docker() {
   on_path docker >/dev/null || apt_install docker-cli
 }
 
-# Machines that have only what the README asks for.
+# Machines that have only what the README asks for, once fresh-machine.sh has added what Debian lacks.
 install_fresh_machines() {
   need_docker
-  root_file_system debian-12 bookworm openjdk-17-jdk-headless,maven,sudo,passwd
-  root_file_system debian-13 trixie openjdk-21-jdk-headless,maven,sudo,passwd
+  root_file_system debian-12 bookworm ca-certificates,sudo,passwd
+  jdk_root_file_system
 }
+
+jdk_root_file_system() { root_file_system debian-13 trixie openjdk-25-jdk-headless,sudo,passwd; }
 
 install_containers() {
   local prefix=$servers_dir/docker-compose mirror
@@ -667,8 +636,9 @@ install_containers() {
     mkdir "$prefix/config"
     ln -s ../root/usr/libexec/docker/cli-plugins "$prefix/config/cli-plugins"
   fi
-  root_file_system debian bookworm hostname
-  root_file_system servers bookworm openjdk-17-jdk-headless,mariadb-server,redis-server,prometheus
+  root_file_system debian trixie hostname
+  jdk_root_file_system
+  root_file_system servers bookworm mariadb-server,redis-server,prometheus
   root_file_system mysql sid mysql-server-core,mysql-client-core
 }
 
@@ -714,9 +684,9 @@ install_tools() {
   [ ${#missing[@]} -eq 0 ] || apt_install "${missing[@]}"
 }
 
-by_default=(mysql mysql-8 mariadb mariadb-newest postgresql redis redis-newest elasticsearch opensearch java-11 java-21 rocketmq middleware
+by_default=(mysql mysql-8 mariadb mariadb-newest postgresql redis redis-newest elasticsearch opensearch java-11 rocketmq middleware
   dba-tools bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd ansible clients node rumur cc sysbench shellcheck)
-on_request=(build-tools containers fresh-machines debian-hosts faketime mha)
+on_request=(containers fresh-machines debian-hosts faketime mha)
 
 if [ "${1:-}" = -h ] || [ "${1:-}" = --help ]; then
   sed -n '2,/^set /s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"

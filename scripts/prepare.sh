@@ -8,12 +8,14 @@ die() {
   exit 1
 }
 
-# need_build_tools: requires Java 17 and Maven 3.8 or newer, and installs them if they are missing.
+# need_build_tools: requires Java 25 and Maven 3.10 or newer.
 need_build_tools() {
-  { command -v javac >/dev/null && command -v mvn >/dev/null; } || "$home/scripts/install-servers.sh" build-tools >&2
   local version
-  version=$(javac -version 2>&1 | sed -n 's/^javac \([0-9]*\).*/\1/p')
-  [ "${version:-0}" -ge 17 ] || die "javac must be version 17 or newer, got ${version:-unknown}: install JDK 17, and point JAVA_HOME and PATH to it"
+  version=$(javac -version 2>&1 | sed -n 's/^javac \([0-9]*\).*/\1/p') || true
+  [ "${version:-0}" -ge 25 ] || die "javac must be version 25 or newer, got ${version:-none}: install JDK 25, and point JAVA_HOME and PATH to it"
+  version=$(mvn --batch-mode --version 2>&1 | sed -n 's/^Apache Maven \([0-9.]*\).*/\1/p') || true
+  printf '%s\n' 3.10 "${version:-0}" | sort --check=quiet --version-sort ||
+    die "mvn must be version 3.10 or newer, got ${version:-none}: install it from maven.apache.org, and add its directory bin to PATH"
 }
 
 # take_flush_option DEFAULT ARGUMENT...: exports the value of --flush-millis for the testkit's FlushDelay, and sets the
@@ -103,5 +105,6 @@ run_java() {
   local target=$home/integration-tests/$module/target jars flags
   jars=("$target/$module"-*[0-9].jar)
   read -ra flags <<<"${java_flags:--Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1}"
-  (cd "$home" && exec "${JAVA_HOME:+$JAVA_HOME/bin/}java" "${flags[@]}" -cp "${jars[0]}:$target/lib/*" "$main" "$@")
+  (cd "$home" && exec "${JAVA_HOME:+$JAVA_HOME/bin/}java" --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow \
+    "${flags[@]}" -cp "${jars[0]}:$target/lib/*" "$main" "$@")
 }

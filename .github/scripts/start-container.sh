@@ -36,3 +36,12 @@ docker exec tests chown -R root: /src
 docker exec tests apt-get update -qq
 docker exec --env DEBIAN_FRONTEND=noninteractive tests apt-get install -y -qq --no-install-recommends \
   ca-certificates debian-archive-keyring git netbase openssl perl python3 unzip xz-utils
+
+# Debian 12's versions of these are too old.
+add_tool() {
+  docker cp --follow-link "$2" "tests:/opt/$1"
+  docker exec tests sh -c "ln -s /opt/$1/bin/* /usr/local/bin"
+}
+add_tool java "$JAVA_HOME"
+add_tool maven "$(./mvnw --batch-mode --version | sed -n 's/^Maven home: //p')"
+add_tool node "$(dirname "$(dirname "$(command -v node)")")"

@@ -30,6 +30,13 @@ jobs:
           path: ~/.m2/repository
           key: maven-${{ hashFiles('**/pom.xml', 'scripts/install-servers.sh') }}
           restore-keys: maven-
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-version: 2.9.0-0

@@ -179,14 +179,9 @@ public final class ServerBinaries {
                 .filter(java -> readVersion(java, "-version").contains("version \"11"));
     }
 
-    /** The {@code JAVA_HOME} of Java 21. */
-    public static Path java21() {
-        Path home = home("java-21", "HA_JAVA_21");
-        if (!readVersion(home.resolve("bin/java"), "-version").contains("version \"21")) {
-            throw new IllegalStateException("no Java 21 in " + home
-                    + ". Run scripts/install-servers.sh java-21, or set HA_JAVA_21 to its JAVA_HOME");
-        }
-        return home;
+    /** The directory with the jars of MariaDB Connector/J 3, which runs on Java 11. */
+    public static Path mariadbDriverForJava11() {
+        return directory().resolve("mariadb-connector-j-3/lib").toAbsolutePath();
     }
 
     private static Path home(String name, String variable) {

@@ -131,7 +131,7 @@ class AgingIT {
                 () -> DebianHosts.onAll(ALL, host -> {
                     String version = fleet.run(host, "java --version");
                     String pids = fleet.run(host, daemons);
-                    fleet.run(host, "apt-get install -y -t sid openjdk-21-jre-headless");
+                    fleet.run(host, "apt-get install -y -t sid openjdk-25-jre-headless");
                     assertThat(fleet.run(host, "java --version")).isNotEqualTo(version);
                     assertThat(fleet.run(host, daemons))
                             .as("the daemons still run")

@@ -18,7 +18,7 @@ public enum DatabasePackage {
     }
 
     /**
-     * The root directory of a Debian 13 with Java 21, whose apt cache has these packages and an update of Java.
+     * The root directory of a Debian 13 with Java 25, whose apt cache has these packages and an update of Java.
      *
      * @throws IllegalStateException if it is not installed
      */

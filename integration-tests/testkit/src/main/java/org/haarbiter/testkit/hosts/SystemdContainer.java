@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -28,6 +29,17 @@ public final class SystemdContainer implements AutoCloseable {
 
     /** Enough for packages, databases and journals. */
     private static final String TMPFS_SIZE = "size=3g";
+
+    private static final String JAVA_PACKAGE = """
+            Package: test-java
+            Status: install ok installed
+            Maintainer: none
+            Architecture: all
+            Version: 25
+            Provides: java25-runtime-headless
+            Description: the JDK that runs the tests
+
+            """;
 
     private final String machine = "ha-arbiter-" + UUID.randomUUID();
     private final List<Path> controlGroups = new ArrayList<>();
@@ -103,6 +115,21 @@ public final class SystemdContainer implements AutoCloseable {
         clear(root.resolve("etc/systemd/system/multi-user.target.wants"));
         // This file would keep packages from starting their services.
         Files.deleteIfExists(root.resolve("usr/sbin/policy-rc.d"));
+        if (image.equals(THIS_MACHINE)) {
+            installRunningJava();
+        }
+    }
+
+    /**
+     * Makes the tests' JDK the container's default, and registers it with dpkg as a vendor's package would. Debian 12
+     * has no Java 25, so it may have been unpacked from an archive.
+     */
+    private void installRunningJava() throws IOException {
+        Path java = root.resolve("usr/bin/java");
+        Files.deleteIfExists(java);
+        Files.createSymbolicLink(java, Path.of(System.getProperty("java.home"), "bin", "java"));
+        Files.writeString(root.resolve("var/lib/dpkg/status"), JAVA_PACKAGE, StandardOpenOption.APPEND);
+        Files.createFile(root.resolve("var/lib/dpkg/info/test-java.list"));
     }
 
     /** Removes the mounts and control groups. A lazy unmount includes the overlay below the tmpfs. */

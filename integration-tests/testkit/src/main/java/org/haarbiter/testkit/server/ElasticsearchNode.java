@@ -118,7 +118,7 @@ public final class ElasticsearchNode implements AutoCloseable {
         String prefix = openSearch ? "OPENSEARCH" : "ES";
         command.addAll(List.of(
                 "env",
-                prefix + "_JAVA_HOME=" + (openSearch ? ServerBinaries.java21() : System.getProperty("java.home")),
+                prefix + "_JAVA_HOME=" + System.getProperty("java.home"),
                 prefix + "_PATH_CONF=" + directory.resolve("config"),
                 prefix + "_TMPDIR=" + directory.resolve("tmp"),
                 // Keep the launcher's JVM small, because it runs as long as the server.

@@ -5,8 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,7 +14,6 @@ import org.haarbiter.system.SharedResources;
 import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Polling;
-import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
@@ -28,10 +25,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
-/** Moves a running deployment to Java 21, as an upgrade of the operating system does, and then replaces its primary. */
+/** The launchers use their CDS archives, and the JVM warns about nothing while a primary is replaced. */
 @Tag("versions")
 @ResourceLock(TestCluster.PORTS)
-class Java21IT {
+class JvmWarningsIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
     /** The forms in which the JVM, its unified logging and the JDK's classes complain. */
@@ -39,35 +36,22 @@ class Java21IT {
             Pattern.compile("(?m)VM warning|^\\[[\\d.]+s\\]\\[(warning|error)|^WARNING: ");
 
     @RegisterExtension
-    static final SharedResources RESOURCES = new SharedResources("java-21");
-
-    private final Path javaHome = ServerBinaries.java21();
-    private final Path home = RESOURCES.workDir().resolve("installation");
+    static final SharedResources RESOURCES = new SharedResources("jvm-warnings");
 
     @Test
     void programsAndClientSwitchOverAndFailOverWithoutWarnings() throws Exception {
-        install();
         TestCluster cluster = RESOURCES.add(TestCluster.open(TestClusterSpec.of(
                         TestClusterSpec.Engine.MARIADB, RESOURCES.workDir().resolve("cluster"), false)
                 .withMembers(3)
                 .withOneMaster()
                 .withProfile(TestClusterSpec.LONG_LEASE_PROFILE)));
         cluster.recover(TIMEOUT);
-        // This launcher finds the archive of the build's Java, which Java 21 must ignore silently.
-        hactl(cluster, Path.of(Checkout.launcher("hactl")), "status");
-
-        cluster.masters().upgrade("m1", home.resolve("scripts/bin/ha-master"));
-        awaitJava21(cluster.master("m1"), "ha-master");
-        cluster.masters().awaitLeader(TIMEOUT);
-        for (SqlServer server : cluster.servers().sqlGroup().servers()) {
-            cluster.agents().upgrade(server.name(), home.resolve("scripts/bin/ha-agent"));
-            awaitJava21(cluster.agent(server.name()), "ha-agent");
-        }
-        cluster.recover(TIMEOUT);
+        assertUsesArchive(cluster.master("m1"), "ha-master");
+        assertUsesArchive(cluster.agent(cluster.awaitSteady(TIMEOUT).name()), "ha-agent");
         Path clientLog = startClient(cluster);
 
         awaitWrites(clientLog);
-        hactl(cluster, home.resolve("scripts/bin/hactl"), "switchover", TestCluster.GROUP, "--reason", "test");
+        hactl(cluster, "switchover", TestCluster.GROUP, "--reason", "test");
         awaitWrites(clientLog);
         cluster.recover(TIMEOUT);
         SqlServer failed = cluster.awaitSteady(TIMEOUT);
@@ -92,52 +76,13 @@ class Java21IT {
         }
     }
 
-    /**
-     * Links the build into a directory that has its own CDS archives. A master with TLS becomes the leader while they
-     * are created.
-     */
-    private void install() throws IOException, InterruptedException {
-        Path scripts = Files.createDirectories(home.resolve("scripts/bin"));
-        for (String name : List.of("launch.sh", "archive-classes.sh", "ha-master", "ha-agent", "hactl")) {
-            Files.copy(Path.of(Checkout.launcher(name)), scripts.resolve(name), StandardCopyOption.COPY_ATTRIBUTES);
-        }
-        Files.writeString(scripts.resolve("launch.sh"), "JAVA_HOME='" + javaHome + "'\n", StandardOpenOption.APPEND);
-        List<String> modules = List.of("ha-master", "ha-agent", "ha-cli");
-        for (String module : modules) {
-            Path target = Files.createDirectories(home.resolve(module + "/target"));
-            try (Stream<Path> built = Files.list(Checkout.root().resolve(module + "/target"))) {
-                for (Path file : built.filter(
-                                path -> path.endsWith("lib") || path.toString().endsWith(".jar"))
-                        .toList()) {
-                    Files.createSymbolicLink(target.resolve(file.getFileName()), file);
-                }
-            }
-        }
-
-        CommandOutput output = CommandOutput.run(
-                new ProcessBuilder(scripts.resolve("archive-classes.sh").toString()));
-
-        assertThat(output).isEqualTo(new CommandOutput(0, "", ""));
-        assertThat(modules).allSatisfy(module -> assertThat(archive(module)).isNotEmptyFile());
+    private static void assertUsesArchive(ChildProcess process, String module) {
+        assertThat(Path.of("/proc/" + process.pid() + "/maps")).content().contains("/" + module + ".jsa");
     }
 
-    private Path archive(String module) {
-        return home.resolve(module + "/target/" + module + ".jsa");
-    }
-
-    private void awaitJava21(ChildProcess process, String module) throws IOException {
-        String java = javaHome.toRealPath().toString();
-        String archive = archive(module).toRealPath().toString();
-        Polling.await(module + " runs on Java 21 with its archive", TIMEOUT)
-                .untilAsserted(() -> assertThat(Path.of("/proc/" + process.pid() + "/maps"))
-                        .content()
-                        .contains(java, archive));
-    }
-
-    private void hactl(TestCluster cluster, Path launcher, String... arguments)
-            throws IOException, InterruptedException {
-        List<String> command = new ArrayList<>(List.of(
-                "env", "JAVA_HOME=" + javaHome, "HA_MASTERS=" + cluster.api().addresses(), launcher.toString()));
+    private static void hactl(TestCluster cluster, String... arguments) throws IOException, InterruptedException {
+        List<String> command =
+                new ArrayList<>(List.of("env", "HA_MASTERS=" + cluster.api().addresses(), Checkout.launcher("hactl")));
         command.addAll(List.of(arguments));
         CommandOutput output = CommandOutput.run(new ProcessBuilder(command));
         assertThat(output.exitCode()).as(output.combined()).isZero();
@@ -151,7 +96,7 @@ class Java21IT {
                         "CREATE TABLE app.orders (id BIGINT PRIMARY KEY)", "ALTER USER app IDENTIFIED BY 'App-pass-1'");
         Path log = RESOURCES.workDir().resolve("log");
         List<String> command = List.of(
-                javaHome.resolve("bin/java").toString(),
+                System.getProperty("java.home") + "/bin/java",
                 "-XX:TieredStopAtLevel=1",
                 "-cp",
                 System.getProperty("java.class.path"),
