@@ -66,14 +66,12 @@ final class ProcStat {
     }
 
     private void setField(int field, long value) {
-        if (field == FLAGS_FIELD) {
-            flags = value;
-        } else if (field == THREADS_FIELD) {
-            threads = value;
-        } else if (field == START_TIME_FIELD) {
-            startTicks = value;
-        } else if (field == PENDING_SIGNALS_FIELD) {
-            pendingSignals = value;
+        switch (field) {
+            case FLAGS_FIELD -> flags = value;
+            case THREADS_FIELD -> threads = value;
+            case START_TIME_FIELD -> startTicks = value;
+            case PENDING_SIGNALS_FIELD -> pendingSignals = value;
+            default -> {}
         }
     }
 

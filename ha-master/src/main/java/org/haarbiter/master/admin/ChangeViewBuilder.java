@@ -109,38 +109,45 @@ public final class ChangeViewBuilder {
     /** The values of a setting by name; empty if its subject does not exist. */
     private static Map<String, String> values(@Nullable Setting setting) {
         Map<String, String> values = new LinkedHashMap<>();
-        if (setting instanceof Setting.GroupPolicy policy) {
-            flatten("", MAPPER.valueToTree(policy.policy()), values);
-            // Its only strings are enum constants.
-            values.replaceAll((name, value) -> EnumLabels.kebab(value));
-        } else if (setting instanceof Setting.Primary primary) {
-            values.put("primary", primary.member());
-        } else if (setting instanceof Setting.TrafficRule rule && !rule.rule().equals(TrafficClass.REMOVED)) {
-            values.put("rule", rule.rule().describe());
-        } else if (setting instanceof Setting.Records set
-                && !set.records().values().isEmpty()) {
-            values.put("values", String.join(", ", set.records().values()));
-            values.put("ttl-seconds", Integer.toString(set.records().ttlSeconds()));
-        } else if (setting instanceof Setting.Endpoints endpoints && endpoints.group() != null) {
-            flatten("", MAPPER.valueToTree(CommandArguments.toSpec(endpoints.group())), values);
-            // The file says "certificate: trusted", and has no value for "any status".
-            if ("true".equals(values.remove("check.verify-certificate"))) {
-                values.put("check.certificate", "trusted");
+        switch (setting) {
+            case Setting.GroupPolicy policy -> {
+                flatten("", MAPPER.valueToTree(policy.policy()), values);
+                // Its only strings are enum constants.
+                values.replaceAll((name, value) -> EnumLabels.kebab(value));
             }
-            values.remove("check.expected-status", "0");
-            endpoints.group().endpoints().forEach((name, endpoint) -> {
-                if (endpoint.state().override() != null) {
-                    values.put(
-                            "endpoints." + name + ".override",
-                            endpoint.state().override().mode().describe());
+            case Setting.Primary primary -> values.put("primary", primary.member());
+            case Setting.TrafficRule rule
+            when !rule.rule().equals(TrafficClass.REMOVED) ->
+                values.put("rule", rule.rule().describe());
+            case Setting.Records set
+            when !set.records().values().isEmpty() -> {
+                values.put("values", String.join(", ", set.records().values()));
+                values.put("ttl-seconds", Integer.toString(set.records().ttlSeconds()));
+            }
+            case Setting.Endpoints endpoints
+            when endpoints.group() != null -> {
+                flatten("", MAPPER.valueToTree(CommandArguments.toSpec(endpoints.group())), values);
+                // The file says "certificate: trusted", and has no value for "any status".
+                if ("true".equals(values.remove("check.verify-certificate"))) {
+                    values.put("check.certificate", "trusted");
                 }
-            });
-        } else if (setting instanceof Setting.EndpointOverride override && override.mode() != null) {
-            values.put("override", override.mode().describe());
-        } else if (setting instanceof Setting.Shared shared) {
-            values.putAll(shared.values());
-        } else if (setting instanceof Setting.Described described) {
-            values.put(described.name(), described.text());
+                values.remove("check.expected-status", "0");
+                endpoints.group().endpoints().forEach((name, endpoint) -> {
+                    if (endpoint.state().override() != null) {
+                        values.put(
+                                "endpoints." + name + ".override",
+                                endpoint.state().override().mode().describe());
+                    }
+                });
+            }
+            case Setting.EndpointOverride override
+            when override.mode() != null ->
+                values.put("override", override.mode().describe());
+            case Setting.Shared shared -> values.putAll(shared.values());
+            case Setting.Described described -> values.put(described.name(), described.text());
+            // A value that is absent or removed.
+            case Setting.TrafficRule _, Setting.Records _, Setting.Endpoints _, Setting.EndpointOverride _ -> {}
+            case null -> {}
         }
         return values;
     }

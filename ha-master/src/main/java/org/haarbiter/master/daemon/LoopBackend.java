@@ -132,7 +132,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         FleetStatusCache<Boolean> refreshCache =
                 new FleetStatusCache<>(node.loop(), this::summaryRefresher, viewExecutor);
         // A refresh fails only if the master is overloaded. The next status build then rebuilds the summaries.
-        var unused = viewExecutor.scheduleWithFixedDelay(
+        var _ = viewExecutor.scheduleWithFixedDelay(
                 () -> node.loop().queryLowPriority(GroupSummaryCache::isEnabled).thenAccept(cacheEnabled -> {
                     if (!isLeader()) {
                         leaderStatus = null;
@@ -218,7 +218,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
             @Override
             public void add(Arbiter arbiter, String group, long nowNanos, long timestampMillis) {
                 if (arbiter.isKnownGroup(group)) {
-                    var unused = summaryCache.refresh(arbiter, masterInfo, group, nowNanos, timestampMillis);
+                    var _ = summaryCache.refresh(arbiter, masterInfo, group, nowNanos, timestampMillis);
                 }
             }
 
@@ -264,7 +264,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
             indexUpdate = CompletableFuture.completedFuture(state)
                     .thenApplyAsync(
                             current -> callUnchecked(() -> updateSwitchIndex(current, masterInfo)), auditReader);
-            var unused = indexUpdate
+            var _ = indexUpdate
                     .handle((done, failure) -> true)
                     .completeOnTimeout(false, INDEX_WAIT_MILLIS, TimeUnit.MILLISECONDS)
                     .join();
@@ -633,17 +633,16 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         }
         Throwable cause =
                 failure instanceof CompletionException && failure.getCause() != null ? failure.getCause() : failure;
-        if (cause instanceof AdminException) {
-            future.completeExceptionally(cause);
-        } else if (cause instanceof NotLeaderException notLeader) {
-            future.completeExceptionally(notLeader(notLeader.leader()));
-        } else if (cause instanceof InactiveFormatException) {
-            future.completeExceptionally(new AdminException(AdminException.Kind.BAD_REQUEST, ErrorText.of(cause)));
-        } else if (cause instanceof RejectedExecutionException) {
-            future.completeExceptionally(new AdminException(AdminException.Kind.OVERLOADED, ErrorText.of(cause)));
-        } else {
-            future.completeExceptionally(cause == null ? new IllegalStateException("no result") : cause);
-        }
+        future.completeExceptionally(
+                switch (cause) {
+                    case NotLeaderException notLeader -> notLeader(notLeader.leader());
+                    case InactiveFormatException _ ->
+                        new AdminException(AdminException.Kind.BAD_REQUEST, ErrorText.of(cause));
+                    case RejectedExecutionException _ ->
+                        new AdminException(AdminException.Kind.OVERLOADED, ErrorText.of(cause));
+                    case null -> new IllegalStateException("no result");
+                    default -> cause;
+                });
     }
 
     private AdminException notLeader(@Nullable HostPort leader) {

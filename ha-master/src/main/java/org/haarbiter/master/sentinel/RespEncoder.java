@@ -14,30 +14,27 @@ final class RespEncoder {
      * @param version the protocol version: 2 or 3
      */
     static void write(RespReply reply, int version, ByteBuf out) {
-        if (reply instanceof RespReply.SimpleString simple) {
-            writeLine(out, '+', simple.text());
-        } else if (reply instanceof RespReply.Failure failure) {
-            writeLine(out, '-', failure.text());
-        } else if (reply instanceof RespReply.Int integer) {
-            writeLine(out, ':', Long.toString(integer.value()));
-        } else if (reply instanceof RespReply.BulkString text) {
-            byte[] bytes = text.value().getBytes(StandardCharsets.UTF_8);
-            writeLine(out, '$', Integer.toString(bytes.length));
-            out.writeBytes(bytes);
-            out.writeBytes(CRLF);
-        } else if (reply instanceof RespReply.NullArray) {
-            writeLine(out, version == 3 ? '_' : '*', version == 3 ? "" : "-1");
-        } else if (reply instanceof RespReply.Array array) {
-            writeItems(out, '*', array.items(), version);
-        } else if (reply instanceof RespReply.Push push) {
-            writeItems(out, version == 3 ? '>' : '*', push.items(), version);
-        } else if (reply instanceof RespReply.Fields fields) {
-            int size = fields.values().size();
-            writeLine(out, version == 3 ? '%' : '*', Integer.toString(version == 3 ? size : 2 * size));
-            fields.values().forEach((name, value) -> {
-                write(new RespReply.BulkString(name), version, out);
-                write(value, version, out);
-            });
+        switch (reply) {
+            case RespReply.SimpleString simple -> writeLine(out, '+', simple.text());
+            case RespReply.Failure failure -> writeLine(out, '-', failure.text());
+            case RespReply.Int integer -> writeLine(out, ':', Long.toString(integer.value()));
+            case RespReply.BulkString text -> {
+                byte[] bytes = text.value().getBytes(StandardCharsets.UTF_8);
+                writeLine(out, '$', Integer.toString(bytes.length));
+                out.writeBytes(bytes);
+                out.writeBytes(CRLF);
+            }
+            case RespReply.NullArray _ -> writeLine(out, version == 3 ? '_' : '*', version == 3 ? "" : "-1");
+            case RespReply.Array array -> writeItems(out, '*', array.items(), version);
+            case RespReply.Push push -> writeItems(out, version == 3 ? '>' : '*', push.items(), version);
+            case RespReply.Fields fields -> {
+                int size = fields.values().size();
+                writeLine(out, version == 3 ? '%' : '*', Integer.toString(version == 3 ? size : 2 * size));
+                fields.values().forEach((name, value) -> {
+                    write(new RespReply.BulkString(name), version, out);
+                    write(value, version, out);
+                });
+            }
         }
     }
 

@@ -258,28 +258,21 @@ final class SentinelCommandHandler {
     }
 
     private RespReply client(List<String> request) {
-        switch (upperArg(request, 1)) {
-            case "ID" -> {
-                return new RespReply.Int(clientId);
-            }
-            case "GETNAME" -> {
-                return clientName.isEmpty() ? RespReply.NULL_ARRAY : new RespReply.BulkString(clientName);
-            }
+        return switch (upperArg(request, 1)) {
+            case "ID" -> new RespReply.Int(clientId);
+            case "GETNAME" -> clientName.isEmpty() ? RespReply.NULL_ARRAY : new RespReply.BulkString(clientName);
             case "SETNAME" -> {
                 if (request.size() != 3) {
-                    return wrongArity("client|setname");
+                    yield wrongArity("client|setname");
                 }
                 clientName = request.get(2);
-                return RespReply.OK;
+                yield RespReply.OK;
             }
-            case "SETINFO", "MAINT_NOTIFICATIONS", "CAPA", "NO-EVICT", "NO-TOUCH" -> {
-                return RespReply.OK;
-            }
-            default -> {
-                return RespReply.error("unknown subcommand '" + (request.size() > 1 ? request.get(1) : "")
+            case "SETINFO", "MAINT_NOTIFICATIONS", "CAPA", "NO-EVICT", "NO-TOUCH" -> RespReply.OK;
+            default ->
+                RespReply.error("unknown subcommand '" + (request.size() > 1 ? request.get(1) : "")
                         + "' of CLIENT (known: ID, GETNAME, SETNAME, SETINFO)");
-            }
-        }
+        };
     }
 
     // ---- subscriptions
@@ -305,7 +298,7 @@ final class SentinelCommandHandler {
         List<RespReply> replies = new ArrayList<>();
         for (String target : targets) {
             TreeSet<String> subscribed = byPattern ? patterns : channels;
-            boolean unused = subscribing ? subscribed.add(target) : subscribed.remove(target);
+            boolean _ = subscribing ? subscribed.add(target) : subscribed.remove(target);
             replies.add(subscriptionReply(command, new RespReply.BulkString(target)));
         }
         if (replies.isEmpty()) {
@@ -325,26 +318,19 @@ final class SentinelCommandHandler {
 
     private RespReply sentinel(List<String> request) {
         String subcommand = upperArg(request, 1);
-        switch (subcommand) {
-            case "MYID" -> {
-                return new RespReply.BulkString(serverInfo.id());
-            }
-            case "MASTERS" -> {
-                return new RespReply.Array(
+        return switch (subcommand) {
+            case "MYID" -> new RespReply.BulkString(serverInfo.id());
+            case "MASTERS" ->
+                new RespReply.Array(
                         groups.all().values().stream().map(this::primaryReply).toList());
-            }
             case "GET-MASTER-ADDR-BY-NAME", "MASTER", "REPLICAS", "SLAVES", "SENTINELS", "CKQUORUM" -> {
                 if (request.size() != 3) {
-                    return wrongArity("sentinel|" + subcommand);
+                    yield wrongArity("sentinel|" + subcommand);
                 }
-                return groupReply(subcommand, groups.get(request.get(2)));
+                yield groupReply(subcommand, groups.get(request.get(2)));
             }
-            case "HELP" -> {
-                return HELP;
-            }
-            case "PENDING-SCRIPTS" -> {
-                return new RespReply.Array(List.of());
-            }
+            case "HELP" -> HELP;
+            case "PENDING-SCRIPTS" -> new RespReply.Array(List.of());
             case "FAILOVER",
                     "RESET",
                     "SET",
@@ -353,16 +339,13 @@ final class SentinelCommandHandler {
                     "FLUSHCONFIG",
                     "CONFIG",
                     "SIMULATE-FAILURE",
-                    "DEBUG" -> {
-                return RespReply.error(
+                    "DEBUG" ->
+                RespReply.error(
                         "SENTINEL " + subcommand + " is not available: this is a master of HA Arbiter, which supports"
                                 + " only queries (use hactl switchover GROUP --reason ...)");
-            }
-            default -> {
-                return RespReply.error(
-                        "unknown subcommand '" + (request.size() > 1 ? request.get(1) : "") + "' of SENTINEL");
-            }
-        }
+            default ->
+                RespReply.error("unknown subcommand '" + (request.size() > 1 ? request.get(1) : "") + "' of SENTINEL");
+        };
     }
 
     private RespReply groupReply(String subcommand, @Nullable SentinelGroup group) {

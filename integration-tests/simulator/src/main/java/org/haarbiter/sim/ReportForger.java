@@ -53,17 +53,17 @@ final class ReportForger {
 
     /** A false value of the same type: a neighbour or an extreme of a number, or one of these texts. */
     static @Nullable Object falseValue(@Nullable Object value, List<String> texts, SeededRandom random) {
-        if (value instanceof Boolean flag) {
-            return !flag;
-        } else if (value instanceof Long number) {
-            return new long[] {0, number + 1, number + 1_000, 1L << 53, Long.MAX_VALUE}[random.nextInt(5)];
-        } else if (value instanceof Integer number) {
-            return new int[] {0, 1, number + 1, 10_000}[random.nextInt(4)];
-        } else if (value instanceof Enum<?> constant) {
-            Object[] constants = constant.getDeclaringClass().getEnumConstants();
-            return constants[random.nextInt(constants.length)];
-        }
-        return value instanceof String ? texts.get(random.nextInt(texts.size())) : value;
+        return switch (value) {
+            case Boolean flag -> !flag;
+            case Long number -> new long[] {0, number + 1, number + 1_000, 1L << 53, Long.MAX_VALUE}[random.nextInt(5)];
+            case Integer number -> new int[] {0, 1, number + 1, 10_000}[random.nextInt(4)];
+            case Enum<?> constant -> {
+                Object[] constants = constant.getDeclaringClass().getEnumConstants();
+                yield constants[random.nextInt(constants.length)];
+            }
+            case String _ -> texts.get(random.nextInt(texts.size()));
+            case null, default -> value;
+        };
     }
 
     private static Object replace(Object owner, List<String> path, @Nullable Object value) {

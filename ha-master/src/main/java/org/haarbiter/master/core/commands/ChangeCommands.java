@@ -54,40 +54,46 @@ public final class ChangeCommands {
     /** The command that restores the value from before the change; null if such changes have no undo. */
     static @Nullable AdminCommand reverse(Change change, String actor, String reason) {
         Setting before = change.reversible() ? change.before() : null;
-        if (before instanceof Setting.GroupPolicy old && change.after() instanceof Setting.GroupPolicy current) {
-            return new AdminCommand.SetPolicy(old.group(), patch(current.policy(), old.policy()), actor, reason);
-        } else if (before instanceof Setting.Shared old && change.after() instanceof Setting.Shared current) {
-            TreeMap<String, String> values = new TreeMap<>(old.values());
-            current.values().keySet().forEach(key -> values.putIfAbsent(key, ""));
-            return new AdminCommand.SetConfig(values, 0, actor, reason);
-        } else if (before instanceof Setting.Primary old) {
-            return new AdminCommand.Switchover(old.group(), old.member(), 0, 0, actor, reason);
-        } else if (before instanceof Setting.TrafficRule old) {
-            TrafficClass rule = old.rule();
-            TrafficClassSpec spec = new TrafficClassSpec(
-                    old.name(),
-                    CommandArguments.label(rule.target()),
-                    List.copyOf(rule.pinnedMembers()),
-                    CommandArguments.label(rule.fallback()));
-            return rule.equals(TrafficClass.REMOVED)
-                    ? new AdminCommand.RemoveTrafficClass(old.group(), spec, actor, reason)
-                    : new AdminCommand.SetTrafficClass(old.group(), spec, actor, reason);
-        } else if (before instanceof Setting.Records old) {
-            StaticRecords set = old.records();
-            DnsRecordSpec spec =
-                    new DnsRecordSpec(set.name(), set.type(), set.region(), set.ttlSeconds(), set.values());
-            return set.values().isEmpty()
-                    ? new AdminCommand.RemoveRecords(spec, actor, reason)
-                    : new AdminCommand.SetRecords(spec, actor, reason);
-        } else if (before instanceof Setting.Endpoints old) {
-            return old.group() == null
-                    ? new AdminCommand.RemoveEndpoints(old.name(), actor, reason)
-                    : new AdminCommand.SetEndpoints(old.name(), CommandArguments.toSpec(old.group()), actor, reason);
-        } else if (before instanceof Setting.EndpointOverride old
-                && change.after() instanceof Setting.EndpointOverride current) {
-            return restoreOverride(old, current.mode() == CheckedEndpoint.OverrideMode.DRAINED, actor, reason);
-        }
-        return null;
+        return switch (before) {
+            case Setting.GroupPolicy old
+            when change.after() instanceof Setting.GroupPolicy current ->
+                new AdminCommand.SetPolicy(old.group(), patch(current.policy(), old.policy()), actor, reason);
+            case Setting.Shared old
+            when change.after() instanceof Setting.Shared current -> {
+                TreeMap<String, String> values = new TreeMap<>(old.values());
+                current.values().keySet().forEach(key -> values.putIfAbsent(key, ""));
+                yield new AdminCommand.SetConfig(values, 0, actor, reason);
+            }
+            case Setting.Primary old -> new AdminCommand.Switchover(old.group(), old.member(), 0, 0, actor, reason);
+            case Setting.TrafficRule old -> {
+                TrafficClass rule = old.rule();
+                TrafficClassSpec spec = new TrafficClassSpec(
+                        old.name(),
+                        CommandArguments.label(rule.target()),
+                        List.copyOf(rule.pinnedMembers()),
+                        CommandArguments.label(rule.fallback()));
+                yield rule.equals(TrafficClass.REMOVED)
+                        ? new AdminCommand.RemoveTrafficClass(old.group(), spec, actor, reason)
+                        : new AdminCommand.SetTrafficClass(old.group(), spec, actor, reason);
+            }
+            case Setting.Records old -> {
+                StaticRecords set = old.records();
+                DnsRecordSpec spec =
+                        new DnsRecordSpec(set.name(), set.type(), set.region(), set.ttlSeconds(), set.values());
+                yield set.values().isEmpty()
+                        ? new AdminCommand.RemoveRecords(spec, actor, reason)
+                        : new AdminCommand.SetRecords(spec, actor, reason);
+            }
+            case Setting.Endpoints old ->
+                old.group() == null
+                        ? new AdminCommand.RemoveEndpoints(old.name(), actor, reason)
+                        : new AdminCommand.SetEndpoints(
+                                old.name(), CommandArguments.toSpec(old.group()), actor, reason);
+            case Setting.EndpointOverride old
+            when change.after() instanceof Setting.EndpointOverride current ->
+                restoreOverride(old, current.mode() == CheckedEndpoint.OverrideMode.DRAINED, actor, reason);
+            case null, default -> null;
+        };
     }
 
     private static AdminCommand restoreOverride(
