@@ -51,12 +51,16 @@ record WebhookChannel(ReportSettings.Webhook settings) implements ReportChannel 
         }
         // The timeout ends with the headers, so the body is not read.
         HttpResponse<InputStream> response;
+        HttpClient connection = client.build();
         try {
-            response = client.build().send(request.build(), HttpResponse.BodyHandlers.ofInputStream());
+            response = connection.send(request.build(), HttpResponse.BodyHandlers.ofInputStream());
+            response.body().close();
         } catch (ConnectException e) {
             throw withMessage(e);
+        } finally {
+            // close() would wait for the receiver.
+            connection.shutdownNow();
         }
-        response.body().close();
         if (response.statusCode() / 100 != 2) {
             throw new IOException("HTTP status " + response.statusCode());
         }

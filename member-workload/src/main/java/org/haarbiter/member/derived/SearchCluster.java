@@ -117,7 +117,7 @@ public final class SearchCluster implements WatermarkStore {
 
     /** Bypasses the breaker, because a slow schema change is no sign of an outage. */
     private void putSchema(String path, String body) throws DerivedStoreException {
-        JsonNode unused = requestAnyNode("PUT", path, body, SCHEMA_TIMEOUT_SECONDS);
+        JsonNode _ = requestAnyNode("PUT", path, body, SCHEMA_TIMEOUT_SECONDS);
     }
 
     /** Tries the node that responded last, then the others. */
@@ -203,7 +203,7 @@ public final class SearchCluster implements WatermarkStore {
             batch.removeIf(document -> stored.getOrDefault(document.id(), Long.MIN_VALUE) >= document.version());
         }
         if (!batch.isEmpty()) {
-            put(indices.get(indices.size() - 1), batch);
+            put(indices.getLast(), batch);
         }
     }
 
@@ -418,7 +418,7 @@ public final class SearchCluster implements WatermarkStore {
                 .put("cursor", cursor)
                 .put("synced_millis", synced)
                 .put("written_millis", now);
-        JsonNode unused = request(
+        JsonNode _ = request(
                 "PUT",
                 "/" + WATERMARK_INDEX + "/_doc/" + watermarkId(index, shard) + "?timeout=2s",
                 document.toString());
@@ -451,7 +451,7 @@ public final class SearchCluster implements WatermarkStore {
 
     private void ensureIndex(String name, String body) throws DerivedStoreException {
         try {
-            JsonNode unused = request("GET", "/" + name + "/_settings", "");
+            JsonNode _ = request("GET", "/" + name + "/_settings", "");
         } catch (DerivedStoreException e) {
             if (!(e.getCause() instanceof HttpClientException cause) || cause.status() != NOT_FOUND) {
                 throw e;
@@ -475,6 +475,6 @@ public final class SearchCluster implements WatermarkStore {
 
     @Override
     public void close() {
-        // The JDK's client has nothing to close before Java 21.
+        // The JDK's client ends its thread when it is collected.
     }
 }
