@@ -388,7 +388,7 @@ public final class MemberMain implements Runnable {
     private ParameterException usageError(String message) {
         List<CommandLine> commands =
                 Objects.requireNonNull(spec).commandLine().getParseResult().asCommandLineList();
-        return new ParameterException(commands.get(commands.size() - 1), message);
+        return new ParameterException(commands.getLast(), message);
     }
 
     @Command(
@@ -530,7 +530,7 @@ public final class MemberMain implements Runnable {
                 new LoadGenerator(url, token, rate, reads, lookups, Duration.ofSeconds(seconds)).run(ledger);
         print(summary, summary.message());
         if (corruption != null) {
-            int unused = withLongGrace((settings, shards, bindings, stores) -> {
+            int _ = withLongGrace((settings, shards, bindings, stores) -> {
                 System.err.println(
                         "member: account " + new CorruptionInjector(settings, shards, stores).inject(corruption));
                 return 0;
@@ -701,7 +701,7 @@ public final class MemberMain implements Runnable {
                             + " (run 'member audit' to see its members)");
                 }
             }
-            BindResponse unused =
+            BindResponse _ =
                     bindings.unbind(unbindFrom, account, UUID.randomUUID().toString());
             if (!shards.bindings().restore(account, keptMember)) {
                 throw usageError(account

@@ -46,7 +46,7 @@ final class BeforeStopCheck implements AutoCloseable {
             Path stateDirectory,
             @Nullable String listenError,
             Supplier<@Nullable MemberReport> server) {
-        Future<?> unused = scheduler.scheduleWithFixedDelay(
+        Future<?> _ = scheduler.scheduleWithFixedDelay(
                 () -> {
                     MemberReport report = server.get();
                     if (report != null && report.state() == ServerState.RUNNING) {

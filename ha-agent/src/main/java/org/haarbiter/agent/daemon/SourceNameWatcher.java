@@ -64,7 +64,7 @@ final class SourceNameWatcher implements AutoCloseable {
                 .toList();
         if (!started && !names.isEmpty()) {
             started = true;
-            var unused = scheduler.scheduleWithFixedDelay(this::tick, 0, INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+            var _ = scheduler.scheduleWithFixedDelay(this::tick, 0, INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
         }
     }
 

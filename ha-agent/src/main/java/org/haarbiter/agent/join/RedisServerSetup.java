@@ -82,7 +82,7 @@ final class RedisServerSetup implements ServerSetup {
         // Protected mode admits only loopback clients.
         InetSocketAddress bound = process.addresses().stream()
                 .min(Comparator.comparingInt(InetSocketAddress::getPort)
-                        .thenComparing(address -> address.getAddress().getAddress().length)
+                        .thenComparingInt(address -> address.getAddress().getAddress().length)
                         .thenComparing(address -> !address.getAddress().isLoopbackAddress()))
                 .orElseThrow();
         InetAddress host = bound.getAddress().isAnyLocalAddress()

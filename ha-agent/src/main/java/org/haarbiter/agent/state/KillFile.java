@@ -94,7 +94,7 @@ public final class KillFile {
     public void record(long atMillis, KillReason reason, String detail) {
         synchronized (this) {
             kills = append(kills, new ServerKill(atMillis, reason, detail));
-            unwritten.add(kills.get(kills.size() - 1));
+            unwritten.add(kills.getLast());
             if (unwritten.size() > ServerKill.MAX_REPORTED) {
                 unwritten.remove(0);
             }
@@ -106,7 +106,7 @@ public final class KillFile {
 
     private static List<ServerKill> append(List<ServerKill> kills, ServerKill kill) {
         List<ServerKill> all = new ArrayList<>(kills);
-        long afterMillis = all.isEmpty() ? 0 : all.get(all.size() - 1).atMillis();
+        long afterMillis = all.isEmpty() ? 0 : all.getLast().atMillis();
         all.add(new ServerKill(Math.max(kill.atMillis(), afterMillis + 1), kill.reason(), kill.detail()));
         return List.copyOf(all.subList(Math.max(0, all.size() - ServerKill.MAX_REPORTED), all.size()));
     }

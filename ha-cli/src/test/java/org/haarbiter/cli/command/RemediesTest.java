@@ -180,7 +180,7 @@ class RemediesTest {
                 if (!command.followsPrevious() || sequences.isEmpty()) {
                     sequences.add(new ArrayList<>());
                 }
-                sequences.get(sequences.size() - 1).add(command);
+                sequences.getLast().add(command);
             }
         }
         return sequences;

@@ -39,7 +39,7 @@ public final class BoundedBody implements HttpResponse.BodySubscriber<byte[]> {
 
     /** Sets a timeout for the whole body. The request's own timeout applies only until the response begins. */
     public BoundedBody withTimeout(Duration timeout) {
-        CompletableFuture<byte[]> unused = body.orTimeout(timeout.toNanos(), TimeUnit.NANOSECONDS)
+        CompletableFuture<byte[]> _ = body.orTimeout(timeout.toNanos(), TimeUnit.NANOSECONDS)
                 .whenComplete((result, failure) -> {
                     if (failure != null) {
                         cancel();

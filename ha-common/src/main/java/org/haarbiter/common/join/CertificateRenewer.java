@@ -77,7 +77,7 @@ public final class CertificateRenewer implements AutoCloseable {
 
     /** Starts the periodic checks. */
     public void start() {
-        var unused = scheduler.scheduleWithFixedDelay(this::check, 0, CHECK_SECONDS, TimeUnit.SECONDS);
+        var _ = scheduler.scheduleWithFixedDelay(this::check, 0, CHECK_SECONDS, TimeUnit.SECONDS);
     }
 
     /** The latest roster, which may not be stored yet. */

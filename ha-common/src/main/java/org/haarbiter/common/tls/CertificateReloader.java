@@ -47,7 +47,7 @@ public final class CertificateReloader implements AutoCloseable {
         this.tls = tls;
         this.clock = clock;
         this.scheduler = Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("certificate-reloader"));
-        var unused = scheduler.scheduleWithFixedDelay(this::poll, 0, pollMillis, TimeUnit.MILLISECONDS);
+        var _ = scheduler.scheduleWithFixedDelay(this::poll, 0, pollMillis, TimeUnit.MILLISECONDS);
     }
 
     /**

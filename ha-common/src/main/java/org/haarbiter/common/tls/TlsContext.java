@@ -216,7 +216,7 @@ public final class TlsContext {
                     "tls: closing the connection with {}: {}",
                     connection.channel().remoteAddress(),
                     error);
-            var unused = connection.channel().close();
+            var _ = connection.channel().close();
         }
     }
 

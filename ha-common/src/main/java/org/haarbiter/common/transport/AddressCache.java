@@ -36,7 +36,7 @@ public final class AddressCache {
 
     /** Starts a lookup, unless one is running. Does not block. */
     public static void refresh(String host) {
-        var unused = lookUp(host);
+        var _ = lookUp(host);
     }
 
     /**

@@ -43,7 +43,7 @@ final class Frames {
 
     /** Writes and flushes; a write that fails goes to {@code exceptionCaught}, which closes the connection. */
     static void send(Channel channel, LinkFrame frame) {
-        var unused = channel.writeAndFlush(frame, channel.voidPromise());
+        var _ = channel.writeAndFlush(frame, channel.voidPromise());
     }
 
     /** Runs a task on the event loop. Silently drops it if the loop is shutting down. */

@@ -47,7 +47,7 @@ final class InboundThrottle {
         if (channel.config().isAutoRead()) {
             onPause.run();
             channel.config().setAutoRead(false);
-            var unused = channel.eventLoop()
+            var _ = channel.eventLoop()
                     .schedule(() -> channel.config().setAutoRead(true), PAUSE_MILLIS, TimeUnit.MILLISECONDS);
         }
         return false;
@@ -56,7 +56,7 @@ final class InboundThrottle {
     /** Charges the sender for the ranges in the positions of a frame that was read. */
     void chargeRanges(int ranges) {
         if (ranges >= RANGES_PER_TOKEN) {
-            boolean unused = bucket.tryAcquire(ranges / RANGES_PER_TOKEN, ticker.nanos());
+            boolean _ = bucket.tryAcquire(ranges / RANGES_PER_TOKEN, ticker.nanos());
         }
     }
 

@@ -238,7 +238,7 @@ public final class LinkClient implements AutoCloseable {
                     .handler(new ChannelInboundHandlerAdapter())
                     .connect(target, linkLoop.localAddress());
             attempt.addListener(done -> {
-                var unused = attempt.channel().close();
+                var _ = attempt.channel().close();
                 Throwable cause = done.cause();
                 if (cause == null
                         || (cause instanceof ConnectException && !(cause instanceof ConnectTimeoutException))) {
@@ -259,7 +259,7 @@ public final class LinkClient implements AutoCloseable {
         Frames.execute(loop, () -> {
             closed = true;
             if (channel != null) {
-                var unused = channel.close();
+                var _ = channel.close();
             }
         });
     }
@@ -384,7 +384,7 @@ public final class LinkClient implements AutoCloseable {
             // Add jitter, so that the agents of a restarted master do not all reconnect at once.
             int delay = backoffMillis / 2 + ThreadLocalRandom.current().nextInt(backoffMillis / 2 + 1);
             backoffMillis = Math.min(2 * backoffMillis, MAX_BACKOFF_MILLIS);
-            var unused = loop.schedule(() -> connect(), delay, TimeUnit.MILLISECONDS);
+            var _ = loop.schedule(() -> connect(), delay, TimeUnit.MILLISECONDS);
         }
         if (wasConnected) {
             listener.onDisconnected(remote, reason);
@@ -435,7 +435,7 @@ public final class LinkClient implements AutoCloseable {
                     } else {
                         recordReason("TLS: " + problem);
                         rejected = true;
-                        var unused = context.close();
+                        var _ = context.close();
                     }
                 } else {
                     recordReason(Frames.describe(handshake.cause()));
@@ -460,7 +460,7 @@ public final class LinkClient implements AutoCloseable {
             long interval = TimeUnit.MILLISECONDS.toNanos(settings.pingMillis());
             long delay = interval - Math.floorMod(ticker.nanos(), interval);
             // Do not repeat a tick that fired slightly early.
-            var unused = context.executor()
+            var _ = context.executor()
                     .schedule(
                             () -> tick(context), delay < interval / 4 ? delay + interval : delay, TimeUnit.NANOSECONDS);
         }
@@ -478,7 +478,7 @@ public final class LinkClient implements AutoCloseable {
             if ((long) idleTicks * settings.pingMillis() >= settings.readTimeoutMillis()) {
                 timedOut = true;
                 recordReason("nothing received for " + settings.readTimeoutMillis() + " ms");
-                var unused = context.close();
+                var _ = context.close();
                 return;
             }
             if (idleTicks >= 2 && context.channel().isWritable()) {
@@ -495,7 +495,7 @@ public final class LinkClient implements AutoCloseable {
                     (old, moved) -> Frames.execute(loop, () -> {
                         address = moved;
                         recordReason("its name no longer resolves to " + old.getHostAddress());
-                        var unused = context.close();
+                        var _ = context.close();
                     }));
         }
 
@@ -603,7 +603,7 @@ public final class LinkClient implements AutoCloseable {
             if (!(root instanceof IOException || root instanceof WireException)) {
                 LOG.error("link to {} {}: internal error; closed", peerLabel, remote, root);
             }
-            var unused = context.close();
+            var _ = context.close();
         }
 
         /**

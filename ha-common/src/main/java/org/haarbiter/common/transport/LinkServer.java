@@ -204,7 +204,7 @@ public final class LinkServer implements AutoCloseable {
     private void accept(Channel channel) {
         HostPort remote = Frames.remoteAddress(channel);
         if (remote == null) {
-            var unused = channel.close();
+            var _ = channel.close();
             return;
         }
         Frames.configure(channel);
@@ -296,7 +296,7 @@ public final class LinkServer implements AutoCloseable {
                     }
                     if (problem != null) {
                         recordRejection(ConnectionLimits.Reason.PROTOCOL, problem + "; closed");
-                        var unused = context.close();
+                        var _ = context.close();
                     } else if (tls.track(session, context.channel())) {
                         acceptor.onAuthenticated(context.channel());
                         agent.onAuthenticated(
@@ -338,7 +338,7 @@ public final class LinkServer implements AutoCloseable {
                 recordRejection(
                         ConnectionLimits.Reason.PROTOCOL,
                         "nothing received for " + settings.idleMillis() + " ms; closed");
-                var unused = context.close();
+                var _ = context.close();
             }
             frameReceived = false;
         }
@@ -440,7 +440,7 @@ public final class LinkServer implements AutoCloseable {
             } else {
                 LOG.error("link: {}: internal error; closed", agent, root);
             }
-            var unused = context.close();
+            var _ = context.close();
         }
     }
 }

@@ -216,7 +216,7 @@ public final class TlsAcceptor implements AutoCloseable {
                 limits.recordRejection(ConnectionLimits.Reason.PROTOCOL, remote.host(), message, ticker.nanos());
             }
             if (context != null) {
-                var unused = context.close();
+                var _ = context.close();
             }
         }
 
@@ -227,7 +227,7 @@ public final class TlsAcceptor implements AutoCloseable {
 
         @Override
         public void exceptionCaught(ChannelHandlerContext ctx, Throwable error) {
-            var unused = ctx.close();
+            var _ = ctx.close();
         }
     }
 

@@ -42,7 +42,7 @@ public final class SettingsPage {
     /** Fails if the tables under the heading differ from this reader's keys, or if a key has no description. */
     public static void check(String heading, Function<SettingsSection, ?> reader) throws IOException {
         TreeMap<String, SettingsKeyScanner.Key> keys = SettingsKeyScanner.of(reader);
-        if (reader != COMMON) {
+        if (!reader.equals(COMMON)) {
             keys.entrySet().removeAll(SettingsKeyScanner.of(COMMON).entrySet());
         }
         String page = PAGE.text();

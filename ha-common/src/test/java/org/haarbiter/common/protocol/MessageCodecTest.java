@@ -161,7 +161,7 @@ class MessageCodecTest {
                 "report.watchdog.within_millis: -1 (must be 0 or more)");
         assertRejected(s -> s.setStateValue(17), "report.state: 17 (must be 0 to 7)");
         assertRejected(
-                s -> s.setProtocolValue(0),
+                s -> s.setProtocol(ProtocolMessage.PROTOCOL_UNSPECIFIED),
                 "report.protocol: 0 (must be 1 (MySQL GTIDs), 2 (MariaDB GTIDs), 3 (Redis replication offsets), 4 (stream offsets) or 65 (Redis Cluster offsets))");
         assertRejected(
                 s -> asCluster(s).setNode(ClusterNodeMessage.newBuilder().setTerm(1)),

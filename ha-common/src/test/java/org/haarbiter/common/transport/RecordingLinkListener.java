@@ -88,11 +88,11 @@ public final class RecordingLinkListener implements LinkServerListener, LinkClie
     }
 
     public long newestHeartbeat() {
-        return heartbeats.isEmpty() ? -1 : heartbeats.get(heartbeats.size() - 1).sequence();
+        return heartbeats.isEmpty() ? -1 : heartbeats.getLast().sequence();
     }
 
     public long newestResponse() {
-        return responses.isEmpty() ? -1 : responses.get(responses.size() - 1).sequence();
+        return responses.isEmpty() ? -1 : responses.getLast().sequence();
     }
 
     public static Heartbeat heartbeat(long sequence, String detail) {

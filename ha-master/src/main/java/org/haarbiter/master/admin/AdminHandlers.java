@@ -152,7 +152,7 @@ final class AdminHandlers {
 
     /** Starts computing the status. On failure, the next request for it reports the error. */
     void prefetchStatus() {
-        var unused = backend.status(false).thenAccept(this::statusResponse);
+        var _ = backend.status(false).thenAccept(this::statusResponse);
     }
 
     /** Returns the encoded status, which is cached for all callers. */

@@ -159,8 +159,8 @@ final class AvailabilityReport {
     private void addGap(Gap gap) {
         Gap merged = gap;
         while (!gaps.isEmpty()
-                && gaps.get(gaps.size() - 1).endMillis() >= merged.startMillis()
-                && gaps.get(gaps.size() - 1).startMillis() <= merged.endMillis()) {
+                && gaps.getLast().endMillis() >= merged.startMillis()
+                && gaps.getLast().startMillis() <= merged.endMillis()) {
             Gap last = gaps.remove(gaps.size() - 1);
             merged = merged.between(
                     Math.min(last.startMillis(), merged.startMillis()), Math.max(last.endMillis(), merged.endMillis()));

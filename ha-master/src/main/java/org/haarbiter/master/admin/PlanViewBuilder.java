@@ -116,8 +116,8 @@ final class PlanViewBuilder {
         String past = median == null
                 ? "unknown: the audit log has no completed " + (switchover ? "switchover" : "failover")
                         + " of this group"
-                : median + " ms without writes, the median of " + count + " (the longest: "
-                        + durations.get(durations.size() - 1) + " ms)";
+                : median + " ms without writes, the median of " + count + " (the longest: " + durations.getLast()
+                        + " ms)";
         if (failoverMillis == null) {
             return new PlanView.Outage(median, past);
         }

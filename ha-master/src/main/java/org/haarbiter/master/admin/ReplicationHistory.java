@@ -66,7 +66,7 @@ public final class ReplicationHistory {
     /** Records values in ms, or -1 for unknown. Each step keeps its maximum. */
     void add(String group, long nowNanos, long lagMillis, long commitWaitMillis) {
         long step = Math.floorDiv(nowNanos, STEP_NANOS);
-        buffers.computeIfAbsent(group, unused -> new RingBuffer(step)).add(step, lagMillis, commitWaitMillis);
+        buffers.computeIfAbsent(group, _ -> new RingBuffer(step)).add(step, lagMillis, commitWaitMillis);
     }
 
     /** Discards the history of groups that were deleted or moved. */

@@ -122,8 +122,7 @@ final class SwitchHistory {
                     view.events().stream().mapToInt(SwitchHistory::length).sum();
         }
         boolean hasMore = switches.size() > selected.size();
-        long oldestIndex =
-                hasMore ? selected.get(selected.size() - 1).events().get(0).index() : 0;
+        long oldestIndex = hasMore ? selected.getLast().events().get(0).index() : 0;
         List<EventView> events = new ArrayList<>();
         for (AuditEvent other : otherEvents) {
             if (events.size() == query.limit() || remainingChars <= 0 || other.index() < oldestIndex) {

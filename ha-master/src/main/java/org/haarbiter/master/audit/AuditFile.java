@@ -72,7 +72,7 @@ public final class AuditFile implements AutoCloseable {
         // A rotation leaves the current file empty.
         List<AuditSegment> segments = AuditSegment.list(file);
         segments.forEach(segment -> OwnerOnlyFile.removeWorldAccess(segment.path()));
-        long last = lastIndexIn(segments.get(segments.size() - 1), codec);
+        long last = lastIndexIn(segments.getLast(), codec);
         for (int i = segments.size() - 2; i >= 0 && last == 0; i--) {
             try {
                 last = lastIndexIn(segments.get(i), codec);
@@ -166,7 +166,7 @@ public final class AuditFile implements AutoCloseable {
                 channel.truncate(end);
                 throw e;
             }
-            lastIndex = newEvents.get(newEvents.size() - 1).index();
+            lastIndex = newEvents.getLast().index();
             if (channel.size() >= maxBytes / SEGMENTS) {
                 rotate();
             }

@@ -144,7 +144,7 @@ public final class AuditHistory {
         if (recent.isEmpty()) {
             return List.of();
         }
-        long newestIndex = recent.get(recent.size() - 1).index();
+        long newestIndex = recent.getLast().index();
         GroupEvents cached = cache.remove(group);
         List<AuditEvent> events;
         if (cached != null && cached.index() >= recent.get(0).index()) {

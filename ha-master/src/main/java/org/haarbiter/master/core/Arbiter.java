@@ -136,7 +136,7 @@ public final class Arbiter {
         }
         // Every master notes these records, so that a new leader does not repeat them.
         List<AuditEvent> known = before.recentEvents();
-        long knownIndex = known.isEmpty() ? 0 : known.get(known.size() - 1).index();
+        long knownIndex = known.isEmpty() ? 0 : known.getLast().index();
         List<AuditEvent> events = newState.recentEvents();
         for (int i = events.size() - 1; i >= 0 && events.get(i).index() > knownIndex; i--) {
             GroupTracker tracker = trackers.get(events.get(i).group());

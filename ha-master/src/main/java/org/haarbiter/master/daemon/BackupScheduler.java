@@ -75,7 +75,7 @@ final class BackupScheduler implements AutoCloseable {
     void start() {
         if (settings.intervalSeconds() > 0) {
             int seconds = Math.min(CHECK_INTERVAL_SECONDS, settings.intervalSeconds());
-            var unused = executor.scheduleWithFixedDelay(
+            var _ = executor.scheduleWithFixedDelay(
                     () -> backUpIfDue(Instant.now()), seconds, seconds, TimeUnit.SECONDS);
         }
     }

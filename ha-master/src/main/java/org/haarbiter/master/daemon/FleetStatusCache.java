@@ -94,7 +94,7 @@ final class FleetStatusCache<T> {
     private synchronized void scheduleBuild() {
         building = true;
         long delayNanos = Math.max(0, lastStartNanos + gapNanos - Ticker.SYSTEM.nanos());
-        var unused = executor.schedule(this::startBuild, delayNanos, TimeUnit.NANOSECONDS);
+        var _ = executor.schedule(this::startBuild, delayNanos, TimeUnit.NANOSECONDS);
     }
 
     /** A build in progress. Except for its creation, it runs on the arbiter's thread. */
@@ -140,7 +140,7 @@ final class FleetStatusCache<T> {
         }
         record BuildInput(long term, Iterator<String> groups) {}
 
-        var unused = loop.queryLowPriority(arbiter ->
+        var _ = loop.queryLowPriority(arbiter ->
                         new BuildInput(arbiter.term(), arbiter.groups().iterator()))
                 .thenComposeAsync(input -> task.buildRemaining(builders.apply(input.term()), input.groups()), executor)
                 .whenComplete((view, failure) -> onBuildFinished(task, view, failure));

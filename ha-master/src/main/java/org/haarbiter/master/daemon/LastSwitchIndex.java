@@ -54,7 +54,7 @@ final class LastSwitchIndex {
     /** True if the state has unread events. */
     boolean isBehind(ClusterState state) {
         List<AuditEvent> recent = state.recentEvents();
-        return !recent.isEmpty() && recent.get(recent.size() - 1).index() > readIndex;
+        return !recent.isEmpty() && recent.getLast().index() > readIndex;
     }
 
     /** Reads the events since the last call. */
@@ -64,7 +64,7 @@ final class LastSwitchIndex {
         }
         List<AuditEvent> recent = state.recentEvents();
         if (recent.get(0).index() > readIndex) {
-            var unused = history.readSince(
+            var _ = history.readSince(
                     System.currentTimeMillis() - MAX_AGE_MILLIS,
                     state,
                     event -> {

@@ -577,7 +577,7 @@ public final class MasterNode implements AutoCloseable {
                     return Backup.of(
                             Math.max(FormatVersion.OLDEST, state.formatVersion()),
                             settings.clusterId(),
-                            events.isEmpty() ? 0 : events.get(events.size() - 1).index(),
+                            events.isEmpty() ? 0 : events.getLast().index(),
                             System.currentTimeMillis(),
                             state.groups().size(),
                             codec.state(state));

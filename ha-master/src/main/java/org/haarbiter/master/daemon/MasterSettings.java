@@ -168,7 +168,7 @@ public record MasterSettings(
         if (!settings.join
                 && !JraftNode.isInitialized(settings.storage.dataDirectory())
                 && !settings.masters.isEmpty()) {
-            var unused = SharedSettings.read(root.section(INITIAL), settings.withListedName());
+            var _ = SharedSettings.read(root.section(INITIAL), settings.withListedName());
         }
         return settings;
     }

@@ -130,7 +130,7 @@ final class MemberNameResolver implements AutoCloseable {
     }
 
     private void startIfDue(Key key, @Nullable ReceivedReport lastReport, long nowNanos) {
-        Lookup lookup = lookups.computeIfAbsent(key, unused -> new Lookup(nowNanos));
+        Lookup lookup = lookups.computeIfAbsent(key, _ -> new Lookup(nowNanos));
         if (lastReport != null && !lastReport.report().instance().equals(lookup.instance)) {
             lookup.instance = lastReport.report().instance();
             lookup.restartedNanos = nowNanos;

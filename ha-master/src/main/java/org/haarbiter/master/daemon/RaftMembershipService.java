@@ -91,7 +91,7 @@ final class RaftMembershipService {
                 result.complete(rejected(master, auditError));
                 return;
             }
-            operation.get().whenComplete((unused, failure) -> {
+            operation.get().whenComplete((_, failure) -> {
                 if (failure == null) {
                     result.complete(new CommandResult(true, "master " + master + " " + successText, 0, index));
                     return;

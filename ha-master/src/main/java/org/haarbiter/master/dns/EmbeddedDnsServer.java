@@ -86,7 +86,7 @@ public final class EmbeddedDnsServer implements AutoCloseable {
     /** From now on, opens the ports whenever the server is on. */
     public void start(int tcpConnections) {
         maxTcpConnections = Math.max(1, tcpConnections);
-        var unused = executor.scheduleWithFixedDelay(this::reconcile, 0, REOPEN_MILLIS, TimeUnit.MILLISECONDS);
+        var _ = executor.scheduleWithFixedDelay(this::reconcile, 0, REOPEN_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     /**
@@ -200,7 +200,7 @@ public final class EmbeddedDnsServer implements AutoCloseable {
     }
 
     private void requestCatchUp(AuthoritativeServer server) {
-        var unused = catchUp.get().whenComplete((ignored, failure) -> {
+        var _ = catchUp.get().whenComplete((ignored, failure) -> {
             if (failure == null) {
                 server.markNotCaughtUp(
                         "this master has started, and waits for the agents to confirm that its log is current");
@@ -212,7 +212,7 @@ public final class EmbeddedDnsServer implements AutoCloseable {
     }
 
     private void awaitAgents(AuthoritativeServer server, long sinceNanos) {
-        var unused = awaitsAgents.apply(Ticker.SYSTEM.nanos() - sinceNanos).whenComplete((waiting, failure) -> {
+        var _ = awaitsAgents.apply(Ticker.SYSTEM.nanos() - sinceNanos).whenComplete((waiting, failure) -> {
             if (failure == null && !waiting) {
                 whileRunning(server, 0, () -> {
                     server.markCaughtUp();
@@ -236,7 +236,7 @@ public final class EmbeddedDnsServer implements AutoCloseable {
 
     private synchronized void schedule(Runnable task, long delayMillis) {
         if (!executor.isShutdown()) {
-            var unused = executor.schedule(task, delayMillis, TimeUnit.MILLISECONDS);
+            var _ = executor.schedule(task, delayMillis, TimeUnit.MILLISECONDS);
         }
     }
 

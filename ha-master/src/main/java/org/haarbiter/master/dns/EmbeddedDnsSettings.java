@@ -85,7 +85,7 @@ public record EmbeddedDnsSettings(
         EmbeddedDnsSettings settings =
                 new EmbeddedDnsSettings(zone, masters, server, nameServers(section, masters), sites);
         try {
-            var unused = settings.zoneBuilder(new GroupRecordPlanner("{group}", "{group}", 1));
+            var _ = settings.zoneBuilder(new GroupRecordPlanner("{group}", "{group}", 1));
         } catch (IllegalArgumentException e) {
             section.check(false, "zone", zone, String.valueOf(e.getMessage()));
         }

@@ -143,7 +143,7 @@ final class GrpcCheck extends Http2ChannelDuplexHandler {
         } catch (InvalidProtocolBufferException e) {
             return Outcome.failure("malformed response: " + e.getMessage());
         }
-        long status = values.isEmpty() ? 0 : values.get(values.size() - 1);
+        long status = values.isEmpty() ? 0 : values.getLast();
         String detail = "reports " + (status >= 0 && status < STATUSES.size() ? STATUSES.get((int) status) : status);
         return status == SERVING ? Outcome.success(detail, ClusterView.NONE) : Outcome.failure(detail);
     }

@@ -102,6 +102,7 @@ public final class HookRunner implements AutoCloseable {
     }
 
     /** Starts due hooks, up to the concurrency limit. Does not block; cheap if nothing has changed. */
+    @SuppressWarnings("ReferenceEquality") // The same instance shows cheaply that no event was added.
     public synchronized void startDueHooks(ClusterState state) {
         long nowNanos = ticker.nanos();
         if (!isLeader

@@ -604,7 +604,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         }
         currentLog
                 .confirmLeadership(round.term())
-                .whenComplete((unused, failure) -> enqueue(() -> {
+                .whenComplete((_, failure) -> enqueue(() -> {
                     responder.onRoundEnded(round, failure == null);
                     sendResponses();
                 }));

@@ -114,7 +114,7 @@ public final class CaMaintenance implements AutoCloseable {
                 }
             }
         };
-        var unused = scheduler.scheduleWithFixedDelay(attempt, 0, intervalMillis, TimeUnit.MILLISECONDS);
+        var _ = scheduler.scheduleWithFixedDelay(attempt, 0, intervalMillis, TimeUnit.MILLISECONDS);
     }
 
     private void updateRoster() throws IOException, JoinRejectedException {

@@ -30,7 +30,7 @@ final class DiskMonitor implements AutoCloseable {
 
     /** Runs the probe with this pause before each run, until {@link #close}. */
     void start(Runnable probe, int intervalMillis) {
-        var unused = executor.scheduleWithFixedDelay(
+        var _ = executor.scheduleWithFixedDelay(
                 () -> {
                     startedNanos = ticker.nanos();
                     probe.run();

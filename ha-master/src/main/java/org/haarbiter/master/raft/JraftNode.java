@@ -219,7 +219,7 @@ public final class JraftNode implements ReplicatedLog {
         Duration timeout = Duration.ofMillis(2L * settings.electionTimeoutMillis());
         for (HostPort peer : emptyLogGuard.peers()) {
             if (isConnected(peer)) {
-                var unused = call(peer, LastIndexRequest.getDefaultInstance(), LastIndexResponse.class, timeout)
+                var _ = call(peer, LastIndexRequest.getDefaultInstance(), LastIndexResponse.class, timeout)
                         .whenComplete((response, failure) -> {
                             if (failure == null) {
                                 emptyLogGuard.recordLastIndex(peer, response.getLastIndex());
@@ -230,7 +230,7 @@ public final class JraftNode implements ReplicatedLog {
                         });
             }
         }
-        var unused = timers.schedule(this::pollWhileLogIsEmpty, EMPTY_LOG_POLL_MILLIS, TimeUnit.MILLISECONDS);
+        var _ = timers.schedule(this::pollWhileLogIsEmpty, EMPTY_LOG_POLL_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     /**

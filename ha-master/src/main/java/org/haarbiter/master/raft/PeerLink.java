@@ -48,7 +48,8 @@ import org.slf4j.LoggerFactory;
  * The connection to one other master. It connects and reconnects in the background with a short backoff, and uses pings
  * to detect a powered-off peer. Callers never block. Its state is confined to one event loop.
  */
-@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the channel, which is reported
+// A failed write or close ends the channel, which is reported. Channels are compared by identity.
+@SuppressWarnings({"FutureReturnValueIgnored", "ReferenceEquality"})
 final class PeerLink {
     private static final Logger LOG = LoggerFactory.getLogger(PeerLink.class);
 

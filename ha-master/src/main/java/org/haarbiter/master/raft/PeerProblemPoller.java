@@ -43,7 +43,7 @@ public final class PeerProblemPoller {
         List<HostPort> peers = node.connectedPeers();
         problemsByPeer.keySet().retainAll(peers);
         for (HostPort peer : peers) {
-            var unused = node.requestProblems(peer, INTERVAL).whenComplete((problems, failure) -> {
+            var _ = node.requestProblems(peer, INTERVAL).whenComplete((problems, failure) -> {
                 if (failure == null) {
                     problemsByPeer.put(peer, problems);
                 } else {

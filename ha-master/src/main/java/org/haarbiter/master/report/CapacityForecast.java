@@ -81,7 +81,7 @@ final class CapacityForecast {
             // Connections fall every weekend.
             if (resource != ResourceUsage.Resource.CONNECTIONS
                     && !points.isEmpty()
-                    && points.get(points.size() - 1).ratio() - ratio >= RESTART_DROP) {
+                    && points.getLast().ratio() - ratio >= RESTART_DROP) {
                 points.clear();
             }
             points.add(new Point((day.timestampMillis() - nowMillis) / DAY_MILLIS, ratio));

@@ -146,7 +146,7 @@ public final class ReportScheduler implements AutoCloseable {
 
     /** Starts the periodic checks. */
     public void start() {
-        var unused = executor.scheduleWithFixedDelay(
+        var _ = executor.scheduleWithFixedDelay(
                 () -> runDueTasks(Instant.now()), CHECK_INTERVAL_SECONDS, CHECK_INTERVAL_SECONDS, TimeUnit.SECONDS);
     }
 
@@ -209,7 +209,7 @@ public final class ReportScheduler implements AutoCloseable {
 
     private long lastUsageRecordMillis() {
         List<ReportState.DailyUsage> days = context.state().reports().usage();
-        return days.isEmpty() ? 0 : days.get(days.size() - 1).timestampMillis();
+        return days.isEmpty() ? 0 : days.getLast().timestampMillis();
     }
 
     private boolean isUsageDue(LocalDate today) {

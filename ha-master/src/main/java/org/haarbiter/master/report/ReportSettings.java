@@ -121,7 +121,7 @@ public record ReportSettings(
         Encryption encryption = section.oneOf("encryption", Encryption.STARTTLS);
         Path credentials = section.has("credentials-file") ? section.path("credentials-file") : null;
         if (credentials != null) {
-            var unused = Credentials.read(section, "credentials-file", credentials);
+            var _ = Credentials.read(section, "credentials-file", credentials);
             section.check(
                     encryption != Encryption.NONE,
                     "encryption",
@@ -152,7 +152,7 @@ public record ReportSettings(
             section.check(
                     encrypted, "token-file", token, "requires an https URL, because the token could be intercepted");
             try {
-                var unused = WebhookChannel.readToken(token);
+                var _ = WebhookChannel.readToken(token);
             } catch (SettingsException e) {
                 section.check(false, "token-file", token, "must contain a bearer token: " + e.getMessage());
             }

@@ -268,8 +268,7 @@ public final class RouteFeed {
         if (request.size() > 2 && request.get(1).equalsIgnoreCase("WATCH")) {
             List<String> groups = request.subList(2, request.size());
             boolean first = !watchers.containsKey(watcher);
-            Subscription subscription =
-                    watchers.computeIfAbsent(watcher, unused -> new Subscription(regionOf(watcher)));
+            Subscription subscription = watchers.computeIfAbsent(watcher, _ -> new Subscription(regionOf(watcher)));
             watcherCount = watchers.size();
             if (first) {
                 watcher.send(List.of(announcedIdentity));
@@ -395,12 +394,11 @@ public final class RouteFeed {
         // Sending may close a connection, which removes its watcher.
         new LinkedHashMap<>(watchers).forEach((watcher, subscription) -> {
             Map<String, List<RespReply>> routes =
-                    routesByRegion.computeIfAbsent(subscription.region, unused -> new HashMap<>());
+                    routesByRegion.computeIfAbsent(subscription.region, _ -> new HashMap<>());
             List<RespReply> messages = new ArrayList<>();
             groups.forEach((name, group) -> {
                 if (subscription.filter.get(bitOf(name))) {
-                    messages.addAll(
-                            routes.computeIfAbsent(name, unused -> messagesOf(name, group, subscription.region)));
+                    messages.addAll(routes.computeIfAbsent(name, _ -> messagesOf(name, group, subscription.region)));
                     Drain drain = announced.get(name);
                     if (drain != null && System.nanoTime() - watcher.lastCommandNanos() < SILENCE_NANOS) {
                         drain.busy.add(watcher);

@@ -148,9 +148,7 @@ class LogFormatTest {
     private JsonNode withoutEvents(ClusterState state) throws Exception {
         List<AuditEvent> events = state.recentEvents();
         return ((ObjectNode) json.readTree(codec.state(state)))
-                .put(
-                        "recentEvents",
-                        events.isEmpty() ? "" : events.get(events.size() - 1).kind());
+                .put("recentEvents", events.isEmpty() ? "" : events.getLast().kind());
     }
 
     /** Records each changed value under its JSON pointer, and a removed one as null. */

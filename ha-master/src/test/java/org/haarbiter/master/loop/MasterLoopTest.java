@@ -37,7 +37,7 @@ class MasterLoopTest {
 
     /** Each response triggers the next read, so the queue is never empty. */
     private static void readContinuously(MasterLoop loop) {
-        var unused = loop.queryLowPriority(arbiter -> {
+        var _ = loop.queryLowPriority(arbiter -> {
                     long end = System.nanoTime() + 3_000_000;
                     while (System.nanoTime() - end < 0) {
                         Thread.onSpinWait();

@@ -184,7 +184,7 @@ final class RaftCluster implements AutoCloseable {
             values.add(prefix + i);
             results.add(leader.propose(prefix + i));
             if (results.size() % 100 == 0) {
-                results.get(results.size() - 1).get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+                results.getLast().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
             }
         }
         for (CompletableFuture<Long> result : results) {

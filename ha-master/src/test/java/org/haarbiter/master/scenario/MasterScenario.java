@@ -978,7 +978,7 @@ final class MasterScenario {
                 return explanation;
             }
         }
-        return all.get(all.size() - 1);
+        return all.getLast();
     }
 
     private void printExplanation(ScenarioLine line) {

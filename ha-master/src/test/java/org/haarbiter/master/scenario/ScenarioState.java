@@ -98,12 +98,12 @@ public final class ScenarioState {
     }
 
     private Arbiter leader() {
-        return scenario.requireLeader(inputs.get(inputs.size() - 1));
+        return scenario.requireLeader(inputs.getLast());
     }
 
     /** The file and line of the last input. */
     public String location() {
-        ScenarioLine last = inputs.get(inputs.size() - 1);
+        ScenarioLine last = inputs.getLast();
         return last.file() + ":" + last.number();
     }
 
@@ -127,7 +127,7 @@ public final class ScenarioState {
 
     /** The problems, the rules' verdicts, and what the last input has printed for an operator. */
     public List<Advice> advice() {
-        ScenarioLine last = inputs.get(inputs.size() - 1);
+        ScenarioLine last = inputs.getLast();
         boolean namesMasters =
                 last.verb().equals("problems") && !last.arguments().isEmpty();
         StatusView status = status(namesMasters ? MasterScenario.masterInfo(last.arguments()) : MASTERS);

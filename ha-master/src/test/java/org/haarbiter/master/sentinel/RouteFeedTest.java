@@ -179,7 +179,7 @@ class RouteFeedTest {
     void followerPushesTheLatestRouteToManyClients() throws Exception {
         leading = false;
         for (int i = 0; i < 1_000; i++) {
-            Client unused = new Client("shop");
+            Client _ = new Client("shop");
         }
         Client last = new Client("shop");
         last.expect("unmanaged shop");
@@ -200,7 +200,7 @@ class RouteFeedTest {
         Client busy = new Client("shop");
         Client leaving = new Client("shop");
         new Client("shop").silentNanos = DAY_NANOS;
-        Client unused = new Client("other");
+        Client _ = new Client("other");
         busy.expect("route shop 1 promoting 10.0.0.1 3306 1");
         CompletableFuture<Void> drained = startSwitch(true, ENDLESS_MILLIS);
         busy.expect("route shop 2 draining 10.0.0.1 3306 1");
@@ -214,14 +214,14 @@ class RouteFeedTest {
     @Test
     void drainWaitsNoLongerThanItsGracePeriod() throws Exception {
         adopt("shop");
-        Client unused = new Client("shop");
+        Client _ = new Client("shop");
         assertThat(startSwitch(true, 10)).succeedsWithin(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }
 
     @Test
     void drainEndsWhileTheListenerIsBusy() throws Exception {
         adopt("shop");
-        Client unused = new Client("shop");
+        Client _ = new Client("shop");
         CompletableFuture<Void> flood = new CompletableFuture<>();
         thread.execute(flood::join);
 

@@ -351,8 +351,7 @@ public final class ApplicationsBench implements Callable<Integer> {
                 .max()
                 .orElse(0);
         String routeName = route.name().toLowerCase(Locale.ROOT).replace('_', '-');
-        long outageMillis =
-                Math.round(bank.outageMillis(before.get(before.size() - 1).endNanos(), endNanos));
+        long outageMillis = Math.round(bank.outageMillis(before.getLast().endNanos(), endNanos));
         values.computeIfAbsent(fault.label(), label -> new LinkedHashMap<>())
                 .put(
                         routeName,

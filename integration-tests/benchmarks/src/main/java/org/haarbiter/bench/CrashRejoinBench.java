@@ -101,7 +101,7 @@ public final class CrashRejoinBench implements Callable<Integer> {
                     millis.isEmpty()
                             ? ""
                             : ", rejoined after: min " + millis.get(0) + ", median " + millis.get(millis.size() / 2)
-                                    + ", max " + millis.get(millis.size() - 1) + " ms");
+                                    + ", max " + millis.getLast() + " ms");
         }
         return 0;
     }

@@ -138,7 +138,7 @@ public final class FailoverBench implements Callable<Integer> {
                     + " with a group of three in the containers of compose.yaml")
     private @Nullable Baseline baseline;
 
-    private enum Baseline {
+    enum Baseline {
         SCRIPT,
         CONTAINERS
     }

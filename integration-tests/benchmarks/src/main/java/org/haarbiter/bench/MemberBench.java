@@ -268,7 +268,7 @@ public final class MemberBench implements Callable<Integer> {
         long serverPid = fleet.primary().pid();
         long servicePid = fleet.service().pid();
         double[] cpuAtStart = {ProcessStats.cpuSeconds(serverPid), ProcessStats.cpuSeconds(servicePid)};
-        JsonNode unused = runLoad(fleet, fleet.url(), RATE, 0, costSeconds(), workDir.resolve("ledger"));
+        JsonNode _ = runLoad(fleet, fleet.url(), RATE, 0, costSeconds(), workDir.resolve("ledger"));
         int bindings = countSuccesses(workDir.resolve("ledger"));
         double[] cpuAfterBindings = {ProcessStats.cpuSeconds(serverPid), ProcessStats.cpuSeconds(servicePid)};
         JsonNode readReport = runLoad(
@@ -396,7 +396,7 @@ public final class MemberBench implements Callable<Integer> {
             }
             awaitReplicas(fleet);
             // The warm-up run opens the connections and triggers JIT compilation.
-            List<JsonNode> unused = runLoads(fleet, workDir, latencySeconds / 3);
+            List<JsonNode> _ = runLoads(fleet, workDir, latencySeconds / 3);
             List<JsonNode> reports = runLoads(fleet, workDir, latencySeconds);
             for (int i = 0; i < shards.size(); i++) {
                 results.put("shards_" + shards.get(i), reports.get(i));

@@ -118,7 +118,7 @@ final class MemberCapacity {
         Polling.await("the cache has been reconciled with the new members", TIMEOUT)
                 .pollInterval(Duration.ofMillis(500))
                 .until(() -> MemberThroughput.cacheStaleness() < 3);
-        Map<String, Object> unused = measurePhase("warm-up", seconds);
+        Map<String, Object> _ = measurePhase("warm-up", seconds);
         Map<String, Object> results = new LinkedHashMap<>();
         results.put("warm", measurePhase("warm", seconds));
         try (Jedis root = redis.connect(TestAccount.ROOT)) {

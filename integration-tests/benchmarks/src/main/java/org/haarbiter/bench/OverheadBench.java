@@ -188,7 +188,7 @@ public final class OverheadBench implements Callable<Integer> {
         Map<Setup, List<Run>> runs = new LinkedHashMap<>();
         for (int round = 0; round < rounds; round++) {
             for (Setup setup : order) {
-                runs.computeIfAbsent(setup, unused -> new ArrayList<>()).add(measure(engine, setup, workDir));
+                runs.computeIfAbsent(setup, _ -> new ArrayList<>()).add(measure(engine, setup, workDir));
                 WorkDirectories.delete(workDir);
             }
             Collections.rotate(order, 1);

@@ -205,15 +205,15 @@ final class InvariantChecker {
     }
 
     ClusterState latestState() {
-        return states.isEmpty() ? ClusterState.empty() : states.get(states.size() - 1);
+        return states.isEmpty() ? ClusterState.empty() : states.getLast();
     }
 
     /**
      * Discards the log after the index to which all masters were restored. The history of servers and clients is kept.
      */
     void onRestored(int index) {
-        while (!indexes.isEmpty() && indexes.get(indexes.size() - 1) > index) {
-            indexes.remove(indexes.size() - 1);
+        while (!indexes.isEmpty() && indexes.getLast() > index) {
+            indexes.removeLast();
             states.remove(states.size() - 1);
         }
         groups.forEach((name, history) -> {
@@ -290,7 +290,7 @@ final class InvariantChecker {
         if (violation != null) {
             throw violation("2 epochs are monotonic", violation);
         }
-        int lastIndex = indexes.isEmpty() ? 0 : indexes.get(indexes.size() - 1);
+        int lastIndex = indexes.isEmpty() ? 0 : indexes.getLast();
         if (index <= lastIndex) {
             int position = java.util.Collections.binarySearch(indexes, index);
             // Comparing thousands of groups at each entry would take most of the run.
@@ -739,7 +739,7 @@ final class InvariantChecker {
                 && maxLagMillis > 0
                 && !world.excuses(Exemption.ACCEPTED_LOSS, history.acceptsLossAt(epoch))) {
             world.count("lost-within-bound");
-            long newest = lost.get(lost.size() - 1).nanos;
+            long newest = lost.getLast().nanos;
             long oldest = lost.get(0).nanos;
             if (newest - oldest > (maxLagMillis + history.restartLeaseMillis + BOUND_SLACK_MILLIS) * 1_000_000L) {
                 throw violation(

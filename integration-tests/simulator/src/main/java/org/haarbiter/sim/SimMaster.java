@@ -188,7 +188,7 @@ final class SimMaster extends SimProcess {
     }
 
     private long lastTerm() {
-        return log.isEmpty() ? 0 : log.get(log.size() - 1).term();
+        return log.isEmpty() ? 0 : log.getLast().term();
     }
 
     private void campaign() {

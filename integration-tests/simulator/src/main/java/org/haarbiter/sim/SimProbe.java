@@ -120,7 +120,7 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
         };
         pendingCompletion = completion;
         agent.schedule(TIMEOUT_NANOS, () -> {
-            if (pendingCompletion == completion) {
+            if (completion.equals(pendingCompletion)) {
                 completion.run();
             }
         });

@@ -588,7 +588,7 @@ final class SimServer extends SimProcess {
         relayLog.forEach(this::store);
         Arrays.fill(lastLogged, 0);
         log.forEach(this::recordLogged);
-        lastStored = !relayLog.isEmpty() ? relayLog.getLast() : log.isEmpty() ? 0 : log.get(log.size() - 1);
+        lastStored = !relayLog.isEmpty() ? relayLog.getLast() : log.isEmpty() ? 0 : log.getLast();
         applyLater();
     }
 
@@ -644,7 +644,7 @@ final class SimServer extends SimProcess {
             visible[origin(transaction)].clear(sequence(transaction));
             lost.add(transaction);
         }
-        lastStored = !relayLog.isEmpty() ? relayLog.getLast() : log.isEmpty() ? 0 : log.get(log.size() - 1);
+        lastStored = !relayLog.isEmpty() ? relayLog.getLast() : log.isEmpty() ? 0 : log.getLast();
         return lost;
     }
 
@@ -905,7 +905,7 @@ final class SimServer extends SimProcess {
                 .forEach(log::add);
         log.forEach(this::store);
         log.forEach(this::recordLogged);
-        lastStored = log.isEmpty() ? 0 : log.get(log.size() - 1);
+        lastStored = log.isEmpty() ? 0 : log.getLast();
         if (group.world.purgesLogs) {
             // A clone gets no binary logs.
             log.forEach(this::markPurged);
@@ -1675,7 +1675,7 @@ final class SimServer extends SimProcess {
                 visible[origin(t)].clear(sequence(t));
             });
             relayLog.clear();
-            lastStored = log.isEmpty() ? 0 : log.get(log.size() - 1);
+            lastStored = log.isEmpty() ? 0 : log.getLast();
             brokenApplier = false;
         }
         if (!group.kind.parse(appliedText()).covers(group.kind.parse(cancelled.upTo()))) {

@@ -167,7 +167,7 @@ class ErrorMessagesTest {
                     && !callback.getParameters().isEmpty()) {
                 List<? extends VariableTree> parameters = callback.getParameters();
                 Map<String, String> inner = new HashMap<>(types);
-                inner.put(parameters.get(parameters.size() - 1).getName().toString(), "Throwable");
+                inner.put(parameters.getLast().getName().toString(), "Throwable");
                 scan(method, types);
                 return scan(callback.getBody(), inner);
             }

@@ -176,6 +176,6 @@ class EndpointsTest {
 
     private AuditEvent lastEvent(String master) {
         List<AuditEvent> events = arbiter.master(master).loop().state().recentEvents();
-        return events.get(events.size() - 1);
+        return events.getLast();
     }
 }

@@ -99,7 +99,7 @@ class HostileAgentTest {
             }
             socket.getOutputStream().flush();
             socket.setSoTimeout(200);
-            int unused = socket.getInputStream().read();
+            int _ = socket.getInputStream().read();
         } catch (IOException e) {
             // A rejection and a missing response are equally acceptable.
             assertThat(e).isNotNull();

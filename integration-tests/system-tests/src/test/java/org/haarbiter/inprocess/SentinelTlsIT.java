@@ -59,7 +59,7 @@ class SentinelTlsIT {
     @BeforeEach
     void createCas() throws Exception {
         ca = new TestCa(directory, "masters");
-        TestCa unused = new TestCa(directory, "other");
+        TestCa _ = new TestCa(directory, "other");
         address = FreeEndpoint.at(HOST);
     }
 
@@ -119,7 +119,7 @@ class SentinelTlsIT {
         try (server) {
             awaitMemberError("masters", "secret", "All sentinels down");
 
-            TlsContext unused = certificate(HOST);
+            TlsContext _ = certificate(HOST);
             assertThat(tls.reload()).isTrue();
             awaitMemberError("masters", "secret", ANSWERED);
         }

@@ -39,7 +39,7 @@ public final class DelayingProxy implements AutoCloseable {
     private static void spawn(Callable<?> task) {
         DaemonThreads.create("proxy", () -> {
                     try {
-                        Object unused = task.call();
+                        Object _ = task.call();
                     } catch (Exception e) {
                         LOG.debug("a socket was closed", e);
                     }

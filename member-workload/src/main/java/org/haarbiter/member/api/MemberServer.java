@@ -201,7 +201,7 @@ public final class MemberServer implements AutoCloseable {
             Stream.ofNullable(certificates).forEach(CertificateReloader::close);
             throw new IOException("cannot listen on " + settings.listen() + ": " + ErrorText.of(e), e);
         }
-        var unused = prober.scheduleWithFixedDelay(readiness::probe, 0, 1, TimeUnit.SECONDS);
+        var _ = prober.scheduleWithFixedDelay(readiness::probe, 0, 1, TimeUnit.SECONDS);
     }
 
     /** The address at which the server listens. */

@@ -173,7 +173,7 @@ public final class Breaker {
         if (breaker.tryAcquirePermission()) {
             DaemonThreads.create("breaker-trial", () -> {
                         try {
-                            Object unused = record(trial);
+                            Object _ = record(trial);
                         } catch (Exception e) {
                             LOG.debug("the trial call to {} failed", breaker.getName(), e);
                         }

@@ -336,7 +336,7 @@ public final class RedisCache implements WatermarkStore {
         if (client == null) {
             // The audit's threads start together. Unlike a client's request, each can wait for the first connection.
             try {
-                Object unused = connectBreaker.call(this::connect, DerivedStoreException::new);
+                Object _ = connectBreaker.call(this::connect, DerivedStoreException::new);
             } catch (JedisException e) {
                 throw failure(e);
             }
@@ -362,7 +362,7 @@ public final class RedisCache implements WatermarkStore {
 
     private void write(String script, Collection<MemberDocument> members, Function<String, String> watermarkKey)
             throws DerivedStoreException {
-        Object unused = execute(redis -> {
+        Object _ = execute(redis -> {
             try (Pipeline pipeline = redis.pipelined()) {
                 List<Response<Object>> responses = new ArrayList<>();
                 for (MemberDocument document : members) {
@@ -400,7 +400,7 @@ public final class RedisCache implements WatermarkStore {
             pairs.add(positionKey(partition));
             pairs.add(Long.toString(progress.position()));
         });
-        Object unused = execute(redis -> redis.mset(pairs.toArray(new String[0])));
+        Object _ = execute(redis -> redis.mset(pairs.toArray(new String[0])));
     }
 
     private Map<String, Long> fetchNumbers(
@@ -434,7 +434,7 @@ public final class RedisCache implements WatermarkStore {
 
     @Override
     public void deleteCheckpoint(String partition) throws DerivedStoreException {
-        Object unused = execute(redis -> redis.del(positionKey(partition)));
+        Object _ = execute(redis -> redis.del(positionKey(partition)));
     }
 
     /** None: the arbiter compares Redis servers by their replication offsets. */

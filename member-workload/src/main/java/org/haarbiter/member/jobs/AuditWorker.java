@@ -100,7 +100,7 @@ final class AuditWorker implements AutoCloseable {
             return;
         }
         updateMetrics();
-        var unused = threads.schedule(() -> run(shard), delayMillis, TimeUnit.MILLISECONDS);
+        var _ = threads.schedule(() -> run(shard), delayMillis, TimeUnit.MILLISECONDS);
     }
 
     /** Takes the shard's next step if it is due, and returns the milliseconds until the following one. */

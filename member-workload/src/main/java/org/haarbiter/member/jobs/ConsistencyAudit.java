@@ -196,7 +196,7 @@ public final class ConsistencyAudit {
         for (String store : stores.all().keySet()) {
             batch.attempt(store, members.size(), () -> batch.stale.addAll(compare(store, members)));
         }
-        return new AuditCursor(Phase.MEMBERS, page.get(page.size() - 1).member(), batch.cursor.account());
+        return new AuditCursor(Phase.MEMBERS, page.getLast().member(), batch.cursor.account());
     }
 
     private List<StaleMember> compare(String name, List<MemberProfile> members) throws DerivedStoreException {

@@ -135,13 +135,13 @@ public final class OutboxRelay implements AutoCloseable {
                     () -> publish(missedMembers, (documents, readNanos) -> stores.fillLocal(documents))));
         }
         publishers.forEach(Thread::start);
-        var unused = sweeper.scheduleWithFixedDelay(
+        var _ = sweeper.scheduleWithFixedDelay(
                 this::sweep, SWEEP_INTERVAL_SECONDS, SWEEP_INTERVAL_SECONDS, TimeUnit.SECONDS);
     }
 
     /** Asynchronously publishes a changed member to the sinks. */
     public void onChanged(long member) {
-        boolean unused = changedMembers.offer(member);
+        boolean _ = changedMembers.offer(member);
     }
 
     /**
@@ -149,7 +149,7 @@ public final class OutboxRelay implements AutoCloseable {
      * unbounded and a stale version could stay cached for an hour.
      */
     public void onCacheMiss(long member) {
-        boolean unused =
+        boolean _ =
                 !stores.caches().isEmpty() && !shards.members().isUnresponsive(member) && missedMembers.offer(member);
     }
 
@@ -157,7 +157,7 @@ public final class OutboxRelay implements AutoCloseable {
         while (true) {
             try {
                 Set<Long> batch = new LinkedHashSet<>(List.of(members.take()));
-                int unused = members.drainTo(batch, PUBLISH_BATCH_SIZE);
+                int _ = members.drainTo(batch, PUBLISH_BATCH_SIZE);
                 // Publish per shard, so that a failover of one does not block the others' changes.
                 batch.stream()
                         .collect(Collectors.groupingBy(settings.shards()::ofMember))

@@ -60,7 +60,7 @@ public final class ShardAuditor {
                 return shard;
             }));
             for (Future<Shard> future : threads.invokeAll(tasks)) {
-                Object unused = future.get();
+                Object _ = future.get();
             }
             return checkpoint.finish();
         } catch (ExecutionException e) {

@@ -64,7 +64,7 @@ final class SinkWriter implements AutoCloseable {
      */
     void offer(List<MemberDocument> documents, long readNanos) {
         for (MemberDocument document : documents) {
-            boolean unused = changes.offer(new Change(document, readNanos));
+            boolean _ = changes.offer(new Change(document, readNanos));
         }
     }
 
@@ -89,7 +89,7 @@ final class SinkWriter implements AutoCloseable {
 
     private void writeBatch() throws InterruptedException {
         List<Change> batch = new ArrayList<>(List.of(changes.take()));
-        int unused = changes.drainTo(batch, BATCH_SIZE - 1);
+        int _ = changes.drainTo(batch, BATCH_SIZE - 1);
         long now = System.nanoTime();
         batch.removeIf(change -> now - change.readNanos() > OutboxRelay.FILL_TIMEOUT_NANOS);
         if (!batch.isEmpty()) {

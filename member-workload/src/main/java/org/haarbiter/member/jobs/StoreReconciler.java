@@ -164,8 +164,7 @@ public final class StoreReconciler implements AutoCloseable {
                 LOG.warn("cannot reconcile {} with group {}; will retry: {}", name, group, ErrorText.of(failure));
             }
             failing = failure != null;
-            var unused =
-                    executor.schedule(this, failing || backlogs.isEmpty() ? intervalMillis : 0, TimeUnit.MILLISECONDS);
+            var _ = executor.schedule(this, failing || backlogs.isEmpty() ? intervalMillis : 0, TimeUnit.MILLISECONDS);
         }
 
         /** Applies one page of each shard that has no backlog. Returns the last failure, if any. */

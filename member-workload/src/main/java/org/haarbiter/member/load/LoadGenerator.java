@@ -348,7 +348,7 @@ public final class LoadGenerator {
         int acknowledged = times.size();
         // Also count an outage that lasts until the end.
         long lastDue = lastSentMillis;
-        if (!times.isEmpty() && lastDue > times.get(times.size() - 1)) {
+        if (!times.isEmpty() && lastDue > times.getLast()) {
             times.add(lastDue);
         }
         long gap = 0;
@@ -515,7 +515,7 @@ public final class LoadGenerator {
             }
             retries.merge(response.exchange().status(), 1, Integer::sum);
             // Back off exponentially, to spare a service that is catching up after a failover.
-            var unused = retryScheduler.schedule(
+            var _ = retryScheduler.schedule(
                     () -> sendWithRetries(write, nowMillis(), Math.min(2 * backoffMillis, MAX_BACKOFF_MILLIS), handler),
                     backoffMillis,
                     TimeUnit.MILLISECONDS);
@@ -533,7 +533,7 @@ public final class LoadGenerator {
 
     /** Sends a request, records the exchange in the ledger, and calls the handler exactly once. */
     private void send(HttpRequest.Builder request, Exchange unsent, Consumer<Response> handler) {
-        var unused = client.sendAsync(request.build(), HttpResponse.BodyHandlers.ofString())
+        var _ = client.sendAsync(request.build(), HttpResponse.BodyHandlers.ofString())
                 .whenComplete((reply, failure) -> {
                     Response response = reply == null ? failure(unsent, cause(failure)) : parse(unsent, reply);
                     append(response.exchange());

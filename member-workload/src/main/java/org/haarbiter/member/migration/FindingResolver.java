@@ -74,7 +74,7 @@ public final class FindingResolver {
                     apply(open, resolution);
                 }
             }
-            page = context.metadata.openFindings(page.get(page.size() - 1).id(), PAGE_SIZE);
+            page = context.metadata.openFindings(page.getLast().id(), PAGE_SIZE);
         }
         closeObsolete();
     }

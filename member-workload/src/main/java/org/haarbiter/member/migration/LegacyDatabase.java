@@ -235,7 +235,7 @@ final class LegacyDatabase implements MigrationDatabase {
      */
     void correct(long epoch, long id, @Nullable Account removed, @Nullable Account added, long shardVersion)
             throws ShardException {
-        Object unused = pool.execute(sql -> {
+        Object _ = pool.execute(sql -> {
             if (added != null) {
                 lockAccount(sql, epoch, added);
             }
@@ -298,7 +298,7 @@ final class LegacyDatabase implements MigrationDatabase {
 
     /** Otherwise two members that have swapped accounts would block each other on a unique index forever. */
     private void releaseFormerAccounts(long epoch, LegacyMember target) throws ShardException {
-        Object unused = pool.execute(sql -> {
+        Object _ = pool.execute(sql -> {
             lockMember(sql, epoch, target.id());
             LegacyMember current = member(sql, target.id()).orElse(target);
             if (current.version() < target.version()) {
@@ -358,7 +358,7 @@ final class LegacyDatabase implements MigrationDatabase {
     /** Updates only the members' slots. Each writer locks exactly one of them, so this cannot deadlock with it. */
     @Override
     public void fence(long epoch) throws ShardException {
-        Object unused = pool.execute(sql -> sql.update(sql.prepare(
+        Object _ = pool.execute(sql -> sql.update(sql.prepare(
                 "UPDATE migration_lock SET fence = ? WHERE slot >= ? AND fence < ?", epoch, LOCK_SLOTS, epoch)));
     }
 
@@ -413,7 +413,7 @@ final class LegacyDatabase implements MigrationDatabase {
         // A fixed order prevents deadlocks between instances.
         List<LoggedRequest> sorted = new ArrayList<>(requests);
         sorted.sort(Comparator.comparingLong(LoggedRequest::member).thenComparing(LoggedRequest::key));
-        Object unused = pool.execute(sql -> {
+        Object _ = pool.execute(sql -> {
             for (LoggedRequest request : sorted) {
                 sql.update(sql.prepare(
                         "UPDATE migration_request SET pending = 0 WHERE member_id = ? AND request_key = ?",
@@ -426,7 +426,7 @@ final class LegacyDatabase implements MigrationDatabase {
 
     /** Deletes mirrored results that are older than a day, at most a minute's worth per call. */
     void purgeResults() throws ShardException {
-        Object unused = pool.execute(sql -> sql.update(sql.prepare(
+        Object _ = pool.execute(sql -> sql.update(sql.prepare(
                 "DELETE FROM migration_request WHERE pending = 0 AND created_millis < ? AND created_millis <"
                         + " (SELECT millis + 60000 FROM"
                         + " (SELECT MIN(created_millis) AS millis FROM migration_request WHERE pending = 0) oldest)",

@@ -64,7 +64,7 @@ final class LegacyScanner {
             throw new MigrationException("select-page must return IDs above " + from.lastMember() + ", got "
                     + page.get(0).id() + ".");
         }
-        long last = page.isEmpty() ? Long.MAX_VALUE : page.get(page.size() - 1).id();
+        long last = page.isEmpty() ? Long.MAX_VALUE : page.getLast().id();
         context.metadata.addFindings(
                 page.stream().flatMap(member -> member.findings().stream()).toList());
         List<MemberProfile> members = page.stream().map(LegacyMember::storable).toList();
@@ -99,9 +99,7 @@ final class LegacyScanner {
         List<LegacyMember> page = context.legacy.page(after, size);
         long readNanos = System.nanoTime() - startNanos;
         long last = context.shards.pageEnd(
-                after,
-                page.isEmpty() ? Long.MAX_VALUE : page.get(page.size() - 1).id(),
-                size);
+                after, page.isEmpty() ? Long.MAX_VALUE : page.getLast().id(), size);
         List<MemberProfile> known = page.stream()
                 .filter(member -> member.id() <= last)
                 .map(LegacyMember::storable)

@@ -64,7 +64,7 @@ final class MemberComparator {
             context.protocol.drainCompletely(state);
         } else {
             // Under load, a unique index may reject a recent change in each pass. A suspect's own change precedes both.
-            boolean unused = context.protocol.drain(state);
+            boolean _ = context.protocol.drain(state);
         }
         List<Long> mismatches = state.phase().legacyDecides()
                 ? mismatches(suspects, expected)

@@ -165,7 +165,7 @@ public final class MigrationController {
                 runPhase(target);
             }
         } else {
-            Object unused = advance(state, target, reason);
+            Object _ = advance(state, target, reason);
         }
     }
 
@@ -203,7 +203,7 @@ public final class MigrationController {
         if (!state.phase().inProgress() || state.phase().isHold()) {
             throw new MigrationException("The phase " + state.phase() + " cannot be paused.");
         }
-        Object unused = advance(state, state.withPaused(true), reason);
+        Object _ = advance(state, state.withPaused(true), reason);
     }
 
     /** Ends a pause or an abandoned hold, and continues the phase's work. A scan in another process stops. */

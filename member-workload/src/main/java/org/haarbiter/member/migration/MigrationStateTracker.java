@@ -57,7 +57,7 @@ final class MigrationStateTracker implements AutoCloseable {
         this.metadata = metadata;
         this.name = name;
         poll();
-        var unused = poller.scheduleWithFixedDelay(this::poll, POLL_MILLIS, POLL_MILLIS, TimeUnit.MILLISECONDS);
+        var _ = poller.scheduleWithFixedDelay(this::poll, POLL_MILLIS, POLL_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     Lease lease() {

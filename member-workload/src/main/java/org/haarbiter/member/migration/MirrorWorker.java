@@ -69,11 +69,11 @@ final class MirrorWorker implements AutoCloseable {
     }
 
     void onDecided(MigrationState state, LoggedRequest request) {
-        boolean unused = state.phase().inProgress() && decided.offer(new Decided(state.term(), request));
+        boolean _ = state.phase().inProgress() && decided.offer(new Decided(state.term(), request));
     }
 
     void onMismatch(long member) {
-        boolean unused = suspects.offer(member);
+        boolean _ = suspects.offer(member);
     }
 
     private void schedule(String purpose, int intervalMillis, Task task) {
@@ -90,12 +90,12 @@ final class MirrorWorker implements AutoCloseable {
                 LOG.warn("cannot {}; will retry: {}", purpose, ErrorText.of(e));
             }
         };
-        var unused = threads.scheduleWithFixedDelay(attempt, intervalMillis, intervalMillis, TimeUnit.MILLISECONDS);
+        var _ = threads.scheduleWithFixedDelay(attempt, intervalMillis, intervalMillis, TimeUnit.MILLISECONDS);
     }
 
     private boolean mirrorDecided(MigrationState state) throws ShardException {
         List<Decided> batch = new ArrayList<>();
-        int unused = decided.drainTo(batch);
+        int _ = decided.drainTo(batch);
         List<LoggedRequest> requests = batch.stream()
                 .filter(item -> item.term() == state.term())
                 .map(Decided::request)
@@ -110,7 +110,7 @@ final class MirrorWorker implements AutoCloseable {
     private boolean sweep(MigrationState state) throws ShardException {
         boolean complete = context.protocol.drain(state);
         Set<Long> members = new TreeSet<>();
-        int unused = suspects.drainTo(members);
+        int _ = suspects.drainTo(members);
         if (state.phase() == MigrationPhase.SHIFT_READS && !members.isEmpty()) {
             List<MigrationFinding> differences = new MemberComparator(context).confirmDifferences(state, members);
             if (context.metadata.state().term() == state.term()) {

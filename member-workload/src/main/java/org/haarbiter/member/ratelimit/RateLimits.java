@@ -117,7 +117,7 @@ public final class RateLimits {
         }
 
         int count(SubjectKey key, long now) {
-            var unused = currentWindow(now);
+            var _ = currentWindow(now);
             int count = 0;
             for (ParamMapBucket bucket : values(now)) {
                 count += bucket.get(RollingParamEvent.REQUEST_PASSED, key);
@@ -253,7 +253,7 @@ public final class RateLimits {
 
     private static long count(UnaryLeapArray window, long now) {
         // Expires the bucket that is exactly one window old.
-        var unused = window.currentWindow(now);
+        var _ = window.currentWindow(now);
         long count = 0;
         for (LongAdder bucket : window.values(now)) {
             count += bucket.sum();

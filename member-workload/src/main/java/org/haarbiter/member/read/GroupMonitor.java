@@ -42,7 +42,7 @@ final class GroupMonitor implements AutoCloseable {
             return;
         }
         for (String group : settings.groups().keySet()) {
-            var unused = executor.scheduleWithFixedDelay(() -> poll(group), 0, INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+            var _ = executor.scheduleWithFixedDelay(() -> poll(group), 0, INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
         }
     }
 
@@ -52,7 +52,7 @@ final class GroupMonitor implements AutoCloseable {
             // A slow response counts too: that primary still rebinds accounts, and can serve the reads itself.
             healthyNanos.put(group, System.nanoTime());
             // Starts the trial call of an open breaker, so that it closes without client reads.
-            boolean unused = shards.isImpaired(group);
+            boolean _ = shards.isImpaired(group);
             shards.writeHeartbeat(group, INTERVAL_MILLIS / 2);
             failingGroups.remove(group);
         } catch (ShardException | RuntimeException e) {

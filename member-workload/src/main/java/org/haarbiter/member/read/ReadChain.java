@@ -144,7 +144,7 @@ public final class ReadChain implements MemberReader, AutoCloseable {
                     failedGroups.put(e.group(), e);
                     for (long candidate : List.copyOf(unverified.keySet())) {
                         unverified.remove(candidate);
-                        ReadResult unused = verify(candidate);
+                        ReadResult _ = verify(candidate);
                     }
                     return pass.run();
                 } finally {

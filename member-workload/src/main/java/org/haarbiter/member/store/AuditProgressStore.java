@@ -56,7 +56,7 @@ public final class AuditProgressStore {
 
     /** Starts the next pass, if the last one has finished and started at least this long ago. */
     public void restartIfDue(Shard shard, Duration interval) throws ShardException {
-        boolean unused = set(
+        boolean _ = set(
                 shard,
                 "batch=batch+1, phase=DEFAULT, member_id=DEFAULT, platform=DEFAULT, account=DEFAULT, skipped_rows=0,"
                         + " started_at=NOW(3) WHERE phase=? AND started_at <= NOW(3) - INTERVAL ? SECOND",
@@ -75,7 +75,7 @@ public final class AuditProgressStore {
 
     /** Saves the end of a batch and ends the lease, unless the progress has changed since it was read. */
     public void save(Shard shard, Progress progress, AuditCursor next, long skippedRows) throws ShardException {
-        boolean unused = set(
+        boolean _ = set(
                 shard,
                 "batch=batch+1, phase=?, member_id=?, platform=?, account=?, skipped_rows=skipped_rows+?,"
                         + " leased_until=NOW(3), finished_at=IF(?, NOW(3), finished_at) WHERE batch=?",

@@ -104,13 +104,13 @@ public final class AuditStore {
         updateOwner(account, "settled=1 WHERE settled=" + BindingStore.LOCKED + " AND");
         Shard shard = shards.ofAccount(account);
         String sql = "UPDATE {}.finding SET repaired=TRUE WHERE platform=? AND account=? AND kind=?";
-        int unused = executor.update(shard, sql, account.platform(), account.name(), DUPLICATE_BINDING);
+        int _ = executor.update(shard, sql, account.platform(), account.name(), DUPLICATE_BINDING);
     }
 
     private void updateOwner(Account account, String clause) throws ShardException {
         Shard shard = shards.ofAccount(account);
         String sql = "UPDATE {}.owner SET " + clause + " platform=? AND account=?";
-        int unused = executor.update(shard, sql, account.platform(), account.name());
+        int _ = executor.update(shard, sql, account.platform(), account.name());
     }
 
     /** The shard's accounts with an unresolved duplicate binding, and the members that were bound but not the owner. */
@@ -140,7 +140,7 @@ public final class AuditStore {
     /** Stores an audit's finding. A repeated finding replaces the earlier one. */
     public void recordFinding(Shard shard, String kind, Account account, long member, boolean fixed, String reason)
             throws ShardException {
-        int unused = executor.update(
+        int _ = executor.update(
                 shard,
                 "REPLACE INTO {}.finding (platform, account, member_id, kind, repaired, reason) VALUES (?, ?, ?, ?, ?, ?)",
                 account.platform(),

@@ -123,7 +123,7 @@ public final class BindingStore implements Bindings.Steps {
     @Override
     public void release(Account account, long member, String token) throws ShardException {
         Shard shard = shards.ofAccount(account);
-        Object unused = executor.write(
+        Object _ = executor.write(
                 shard,
                 account,
                 Step.NEXT,
@@ -159,7 +159,7 @@ public final class BindingStore implements Bindings.Steps {
             }
             // Use one statement, so that the account is never free.
             Shard accountShard = shards.ofAccount(account);
-            int unused = executor.update(
+            int _ = executor.update(
                     accountShard,
                     "UPDATE {}.owner SET member_id=?, token=?, settled=0 WHERE platform=? AND account=? AND member_id=? AND token=?",
                     member,
@@ -250,7 +250,7 @@ public final class BindingStore implements Bindings.Steps {
             Connection connection, Shard shard, long member, String token, String request, BindResponse proposed)
             throws SQLException {
         String result = proposed.result().name();
-        int unused = update(
+        int _ = update(
                 connection, shard, insertResult("?") + OR_KEEP, member, token, request, result, proposed.version());
         BindResponse stored = queryList(
                         connection,
@@ -333,7 +333,7 @@ public final class BindingStore implements Bindings.Steps {
             if (bound(connection, shard, member, account, token)) {
                 return TokenState.BOUND;
             }
-            int unused = update(connection, shard, VOID_TOKEN, member, token, LoggedRequest.bindText(account));
+            int _ = update(connection, shard, VOID_TOKEN, member, token, LoggedRequest.bindText(account));
             // The token may have bound the account concurrently.
             return bound(connection, shard, member, account, token) ? TokenState.BOUND : TokenState.USED;
         });

@@ -116,7 +116,7 @@ public final class ChangeScanner {
                 .with("COMMIT")
                 .with(SELECT_PAGE, millis, millis, after.member());
         try (PreparedStatement statement = ShardSql.prepare(connection, shard, statements.sql(), statements.values())) {
-            boolean unused = statement.execute();
+            boolean _ = statement.execute();
             Server server = nextResult(statement, row -> new Server(row.getLong(1), row.getLong(2), row.getBoolean(3)))
                     .get(0);
             List<Row> uncommitted = nextResult(statement, Row::read);
@@ -128,14 +128,14 @@ public final class ChangeScanner {
 
     private static <T> List<T> nextResult(PreparedStatement statement, RowMapper<T> mapper) throws SQLException {
         while (statement.getUpdateCount() >= 0) {
-            boolean unused = statement.getMoreResults();
+            boolean _ = statement.getMoreResults();
         }
         List<T> found = new ArrayList<>();
         ResultSet rows = statement.getResultSet();
         while (rows.next()) {
             found.add(mapper.read(rows));
         }
-        boolean unused = statement.getMoreResults();
+        boolean _ = statement.getMoreResults();
         return found;
     }
 }

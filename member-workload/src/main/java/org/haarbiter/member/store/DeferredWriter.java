@@ -44,14 +44,14 @@ final class DeferredWriter implements AutoCloseable {
     }
 
     void add(Shard shard, String sql, Object... values) {
-        boolean unused = deferred.offer(new DeferredWrite(shard, sql.replace("{}", shard.schema()), List.of(values)));
+        boolean _ = deferred.offer(new DeferredWrite(shard, sql.replace("{}", shard.schema()), List.of(values)));
     }
 
     private void flushDeferred() {
         while (!closing || !deferred.isEmpty()) {
             LockSupport.parkNanos(FLUSH_INTERVAL_NANOS);
             List<DeferredWrite> batch = new ArrayList<>();
-            int unused = deferred.drainTo(batch);
+            int _ = deferred.drainTo(batch);
             Map<String, List<DeferredWrite>> byGroup = batch.stream()
                     .collect(Collectors.groupingBy(item -> item.shard().group()));
             // Skipped writes are recovered later, like those of abandoned requests.
@@ -76,7 +76,7 @@ final class DeferredWriter implements AutoCloseable {
         String sql = batch.stream().map(DeferredWrite::sql).collect(Collectors.joining(";", BEGIN + ";", ""));
         Object[] values = batch.stream().flatMap(item -> item.values().stream()).toArray();
         try {
-            Object unused = executor.executeUnlessLocked(
+            Object _ = executor.executeUnlessLocked(
                     shard, Step.NEXT, true, connection -> update(connection, shard, sql, values));
         } catch (ShardException e) {
             if (!e.isLockConflict()) {

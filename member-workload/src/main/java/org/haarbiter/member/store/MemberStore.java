@@ -109,7 +109,7 @@ public final class MemberStore {
      */
     public void advanceVersionPast(long member, long version) throws ShardException {
         Shard shard = shards.ofMember(member);
-        Object unused = executor.write(shard, member, Step.FIRST, true, connection -> {
+        Object _ = executor.write(shard, member, Step.FIRST, true, connection -> {
             Long current = lock(connection, shard, member);
             return current == null || current > version
                     ? 0

@@ -202,6 +202,6 @@ public final class MigrationMetadata implements MigrationProtocol.StateLog {
     }
 
     private void execute(String sql, Object... values) throws ShardException {
-        int unused = executor.update(shard, sql, values);
+        int _ = executor.update(shard, sql, values);
     }
 }

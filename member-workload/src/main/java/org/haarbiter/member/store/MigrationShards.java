@@ -105,7 +105,7 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
                 throw new StaleEpochException("shard " + shard, epoch);
             }
             renameColumn(connection, shard, "fenced", "direct");
-            int unused = update(
+            int _ = update(
                     connection, shard, "DROP TABLE IF EXISTS {}.migration_fence, {}.migration_log, {}.migration_claim");
         });
     }
@@ -132,15 +132,14 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
         for (String table : List.of("member", "attempt")) {
             String find = "SHOW COLUMNS FROM {}." + table + " LIKE '" + from + "'";
             if (!queryList(connection, shard, row -> row.getString(1), find).isEmpty()) {
-                int unused =
-                        update(connection, shard, "ALTER TABLE {}." + table + " RENAME COLUMN " + from + " TO " + to);
+                int _ = update(connection, shard, "ALTER TABLE {}." + table + " RENAME COLUMN " + from + " TO " + to);
             }
         }
     }
 
     /** DDL ends a transaction, so a named lock keeps a frozen command from acting on a fence that it read earlier. */
     private void changeSchemas(SchemaChange change) throws ShardException {
-        Object unused = inParallel(
+        Object _ = inParallel(
                 shards.shards(),
                 shard -> executor.autoCommit(shard, connection -> {
                     if (!Objects.equals(queryLong(connection, shard, "SELECT GET_LOCK('{}', 1)"), 1L)) {
@@ -170,7 +169,7 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
     @Override
     public void fence(long epoch) throws ShardException {
         String sql = "UPDATE {}.migration_fence SET epoch=GREATEST(epoch, ?)";
-        Object unused = inParallel(shards.shards(), shard -> List.of(executor.update(shard, sql, epoch)));
+        Object _ = inParallel(shards.shards(), shard -> List.of(executor.update(shard, sql, epoch)));
     }
 
     @Override
@@ -248,7 +247,7 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
     public void logAgain(long epoch, long after, long last, List<Long> ids) throws ShardException {
         Statements lock = new Statements().with(BEGIN).with(SELECT_FENCE + " LOCK IN SHARE MODE");
         Map<Shard, List<Long>> byShard = ids.stream().collect(Collectors.groupingBy(shards::ofMember));
-        Object unused = inParallel(
+        Object _ = inParallel(
                 shards.shards(),
                 shard -> executor.execute(shard, connection -> {
                     checkFence(connection, shard, epoch, lock);
@@ -326,7 +325,7 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
 
     @Override
     public void acknowledge(List<LoggedRequest> requests) throws ShardException {
-        Object unused = perShard(requests, request -> shards.ofMember(request.member()), (shard, ofShard) -> {
+        Object _ = perShard(requests, request -> shards.ofMember(request.member()), (shard, ofShard) -> {
             Statements deletes = new Statements().with(BEGIN);
             for (LoggedRequest request : ofShard) {
                 deletes.with(
@@ -465,7 +464,7 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
             throws ShardException {
         Statements lock = new Statements().with(BEGIN).with(SELECT_FENCE + " FOR UPDATE");
         Map<Shard, List<T>> byShard = items.stream().collect(Collectors.groupingBy(shardOf));
-        Object unused = inParallel(byShard.keySet(), shard -> {
+        Object _ = inParallel(byShard.keySet(), shard -> {
             List<T> ofShard = byShard.getOrDefault(shard, List.of());
             for (int i = 0; i < ofShard.size(); i += BATCH_SIZE) {
                 List<T> batch = ofShard.subList(i, Math.min(ofShard.size(), i + BATCH_SIZE));

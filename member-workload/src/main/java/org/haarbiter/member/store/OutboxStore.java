@@ -53,7 +53,7 @@ public final class OutboxStore {
         List<Object> values = new ArrayList<>(List.of(sink));
         members.forEach(item -> values.add(item.member()));
         members.forEach(item -> values.addAll(List.of(item.member(), item.version())));
-        int unused = executor.update(
+        int _ = executor.update(
                 shard,
                 "DELETE FROM {}.outbox WHERE sink=? AND member_id IN (" + placeholders("?", members.size())
                         + ") AND (member_id, version) IN ("

@@ -64,7 +64,7 @@ public final class SchemaManager {
         AtomicBoolean checked = new AtomicBoolean();
         forEachShard(timeout, shard -> {
             try {
-                Object unused = executor.autoCommit(shard, connection -> shard);
+                Object _ = executor.autoCommit(shard, connection -> shard);
                 checked.set(true);
             } catch (ShardException e) {
                 if (e.getCause() instanceof SettingsException invalid) {
@@ -79,7 +79,7 @@ public final class SchemaManager {
     /** Checks that every shard can be upgraded, without changing anything. */
     public void checkUpgradable() throws ShardException, InterruptedException {
         forEachShard(NO_TIMEOUT, shard -> {
-            Object unused = executor.withoutSchemaCheck(
+            Object _ = executor.withoutSchemaCheck(
                     shard, connection -> ShardSchema.checkUpgradable(connection, shard, shards.describeBuckets(shard)));
         });
     }
@@ -124,7 +124,7 @@ public final class SchemaManager {
                 if (next == null) {
                     return;
                 }
-                Object unused = next.get();
+                Object _ = next.get();
             }
         } catch (ExecutionException e) {
             if (e.getCause() instanceof ShardException cause) {

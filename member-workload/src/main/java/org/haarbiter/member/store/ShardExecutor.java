@@ -278,7 +278,7 @@ final class ShardExecutor implements AutoCloseable {
 
     private static boolean probe(String name, GroupPool group) {
         try {
-            Object unused = group.executeOnce(name, false, connection -> {
+            Object _ = group.executeOnce(name, false, connection -> {
                 run(connection, "DO 0");
                 return name;
             });

@@ -173,7 +173,7 @@ public final class ShardReader {
         }
         Shard shard = group(name).shards().get(0);
         long now = System.currentTimeMillis();
-        int unused = executor.update(
+        int _ = executor.update(
                 shard,
                 "INSERT INTO {}.heartbeat (id, millis) VALUES (1, ?)"
                         + " ON DUPLICATE KEY UPDATE millis=IF(ABS(millis - ?) < ?, millis, ?)",

@@ -115,7 +115,7 @@ final class ShardSchema {
         try (Connection connection = source.getConnection()) {
             if (tableComments(connection, shard).containsKey(HISTORY)) {
                 // Scripts are idempotent, so a failed one can run again. Flyway's repair would also accept edited ones.
-                int unused = update(connection, shard, "DELETE FROM {}." + HISTORY + " WHERE NOT success");
+                int _ = update(connection, shard, "DELETE FROM {}." + HISTORY + " WHERE NOT success");
             }
         }
         try {

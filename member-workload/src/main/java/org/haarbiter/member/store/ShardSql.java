@@ -54,7 +54,7 @@ final class ShardSql {
 
     static void run(Connection connection, String sql) throws SQLException {
         try (Statement statement = connection.createStatement()) {
-            boolean unused = statement.execute(sql);
+            boolean _ = statement.execute(sql);
         }
     }
 
@@ -69,7 +69,7 @@ final class ShardSql {
 
     static int update(Connection connection, Shard shard, String sql, Object... values) throws SQLException {
         try (PreparedStatement statement = prepare(connection, shard, sql, values)) {
-            boolean unused = statement.execute();
+            boolean _ = statement.execute();
             return statement.getUpdateCount();
         }
     }
@@ -81,7 +81,7 @@ final class ShardSql {
     /** Inserts a row. Returns true if this call inserted it; false if its key was taken. */
     static boolean insert(Connection connection, Shard shard, String sql, Object... values) throws SQLException {
         try {
-            int unused = update(connection, shard, sql, values);
+            int _ = update(connection, shard, sql, values);
             return true;
         } catch (SQLException e) {
             if (e.getErrorCode() == ER_DUP_ENTRY) {

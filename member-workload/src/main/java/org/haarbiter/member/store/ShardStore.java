@@ -95,7 +95,7 @@ public final class ShardStore implements AutoCloseable {
 
     /** Returns once the shard's primary has responded to a statement that does nothing. */
     public void ping(Shard shard) throws ShardException {
-        int unused = executor.update(shard, "DO 0");
+        int _ = executor.update(shard, "DO 0");
     }
 
     /** The shards as a database of a migration; the caller must close it. */
@@ -115,7 +115,7 @@ public final class ShardStore implements AutoCloseable {
 
     /** Updates a shard directly, bypassing the binding protocol and the outbox. */
     public void executeUnchecked(Shard shard, String sql, Object... values) throws ShardException {
-        int unused = executor.update(shard, sql, values);
+        int _ = executor.update(shard, sql, values);
     }
 
     /** The versions of the shards' schemas. */

@@ -160,7 +160,7 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
         if (exists()) {
             return;
         }
-        Object unused = execute("create", () -> {
+        Object _ = execute("create", () -> {
             producer.createTopic("TBW102", topic, QUEUES, Map.of());
             return topic;
         });
@@ -194,7 +194,7 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
             }
             synchronized (sentVersions) {
                 for (MemberDocument document : batch) {
-                    long unused = sentVersions.merge(document.id(), document.version(), Math::max);
+                    long _ = sentVersions.merge(document.id(), document.version(), Math::max);
                 }
                 var oldest = sentVersions.keySet().iterator();
                 while (sentVersions.size() > MAX_SENT_VERSIONS) {

@@ -262,7 +262,7 @@ public final class StreamConsumer implements AutoCloseable {
         }
         long startOffset = topic.startOffset(partition);
         if (position < startOffset) {
-            var unused = requireCovered(
+            var _ = requireCovered(
                     storedPosition == null ? Gap.FIRST_MESSAGES_EXPIRED : Gap.MESSAGES_EXPIRED, endOffsets);
             LOG.warn("{}: skipping the expired messages {} to {} of {}", name, position, startOffset, partition);
             position = startOffset;

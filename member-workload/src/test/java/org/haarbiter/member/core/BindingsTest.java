@@ -60,7 +60,7 @@ class BindingsTest {
 
         private static <K, V> Map<K, V> put(Map<K, V> map, K key, @Nullable V value) {
             Map<K, V> updated = new TreeMap<>(map);
-            updated.compute(key, (unused, previous) -> value);
+            updated.compute(key, (_, previous) -> value);
             return updated;
         }
     }
@@ -142,7 +142,7 @@ class BindingsTest {
 
         @Override
         public void confirm(Account account, Owner owner) {
-            Object unused = next(() -> {
+            Object _ = next(() -> {
                 if (owner.equals(shards.owner())) {
                     shards = shards.with(new Owner(owner.member(), owner.token(), owner.reservation(), true));
                 }
@@ -152,7 +152,7 @@ class BindingsTest {
 
         @Override
         public void release(Account account, long member, String token) {
-            Object unused = next(() -> {
+            Object _ = next(() -> {
                 Owner owner = shards.owner();
                 if (owner != null && owner.member() == member && owner.token().equals(token)) {
                     shards = shards.with(null);
@@ -206,7 +206,7 @@ class BindingsTest {
 
         @Override
         public void markReleased(long member, Account account, String token) {
-            Object unused = next(() -> {
+            Object _ = next(() -> {
                 shards = shards.pendingReleases(tokenKey(member, token), null);
                 return "marked released";
             });
@@ -215,7 +215,7 @@ class BindingsTest {
         @Override
         public TokenState resolveToken(long member, Account account, String token) {
             return (TokenState) next(() -> {
-                BindResponse unused = storeResult(member, token, true, Result.VOID);
+                BindResponse _ = storeResult(member, token, true, Result.VOID);
                 return token.equals(shards.bound().get(member)) ? TokenState.BOUND : TokenState.USED;
             });
         }

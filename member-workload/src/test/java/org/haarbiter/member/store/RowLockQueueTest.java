@@ -26,7 +26,7 @@ class RowLockQueueTest {
         CompletionService<String> calls = new ExecutorCompletionService<>(threads);
         try {
             for (int i = 0; i <= CAPACITY; i++) {
-                var unused = calls.submit(() -> queue.serialize("group", 1L, () -> {
+                var _ = calls.submit(() -> queue.serialize("group", 1L, () -> {
                     entered.complete("entered");
                     return released.join();
                 }));

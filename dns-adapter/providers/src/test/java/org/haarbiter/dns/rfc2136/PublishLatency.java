@@ -80,7 +80,7 @@ final class PublishLatency {
                         .toList();
                 long started = System.nanoTime();
                 CompletableFuture<Long> visible = CompletableFuture.supplyAsync(() -> {
-                    DesiredRecords last = groups.get(groups.size() - 1);
+                    DesiredRecords last = groups.getLast();
                     for (HostPort server : List.of(servers.primary(), servers.secondary())) {
                         DnsServers.await(
                                 "the last name",

@@ -49,7 +49,7 @@ final class RegionTable {
         List<BigInteger> starts = new ArrayList<>();
         List<Integer> regions = new ArrayList<>();
         regionByStart.forEach((firstAddress, regionNumber) -> {
-            if (regions.isEmpty() || !regions.get(regions.size() - 1).equals(regionNumber)) {
+            if (regions.isEmpty() || !regions.getLast().equals(regionNumber)) {
                 starts.add(firstAddress);
                 regions.add(regionNumber);
             }

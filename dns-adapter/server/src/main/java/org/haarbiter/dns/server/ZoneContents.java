@@ -114,7 +114,7 @@ public final class ZoneContents {
     /** The names whose record sets differ from those in the other contents, in lower case. */
     Set<String> changedFrom(ZoneContents other) {
         Set<String> changed = new TreeSet<>();
-        if (parentIdentity == other.identity) {
+        if (other.identity.equals(parentIdentity)) {
             changed.addAll(modifiedNames);
         } else {
             changed.addAll(names.keySet());

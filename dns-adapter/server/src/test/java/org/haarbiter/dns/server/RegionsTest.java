@@ -75,7 +75,7 @@ class RegionsTest {
 
     private static String resolvedAddress(Message message) {
         List<Record> answers = message.getSection(Section.ANSWER);
-        return ((ARecord) answers.get(answers.size() - 1)).getAddress().getHostAddress();
+        return ((ARecord) answers.getLast()).getAddress().getHostAddress();
     }
 
     private static ClientSubnetOption subnet(Message message) {

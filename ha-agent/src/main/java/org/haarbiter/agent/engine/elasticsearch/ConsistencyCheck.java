@@ -318,7 +318,7 @@ final class ConsistencyCheck {
         if (remote.isEmpty() || local.isEmpty()) {
             return null;
         }
-        String newest = local.get(local.size() - 1).name();
+        String newest = local.getLast().name();
         if (remote.size() == 1 && local.size() == 1 && !remote.get(0).managed()) {
             return new Scope(newest, false, List.of(newest), newest, List.of());
         }

@@ -155,7 +155,7 @@ final class ElasticsearchOperations {
                 .toList();
         // After a rollover the newest index is the write index. Disabling it again confirms that every node has the
         // change.
-        return writeIndices.isEmpty() && !indices.isEmpty() ? List.of(indices.get(indices.size() - 1)) : writeIndices;
+        return writeIndices.isEmpty() && !indices.isEmpty() ? List.of(indices.getLast()) : writeIndices;
     }
 
     /**

@@ -57,7 +57,7 @@ final class ElectionMonitor {
         for (String id : state.votingNodeIds()) {
             HostPort address = addresses.apply(id);
             if (address != null) {
-                var unused = client.send(address, "GET", PING_PATH, "", requestTimeout)
+                var _ = client.send(address, "GET", PING_PATH, "", requestTimeout)
                         .thenRun(() -> respondedNanos.merge(id, nowNanos, Math::max));
             }
         }

@@ -46,9 +46,9 @@ final class RolloverFollower {
                 AliasedIndex index = series.get(i);
                 // An empty replacement of a deleted index would hide the loss.
                 if (!local.isEmpty()
-                        && isRolledOverTwin(series.get(i - 1), local.get(local.size() - 1))
+                        && isRolledOverTwin(series.get(i - 1), local.getLast())
                         && !comparison.wasDeletedHere(index)) {
-                    create(index, series.get(series.size() - 1), local.get(local.size() - 1));
+                    create(index, series.getLast(), local.getLast());
                     comparison.readLocal();
                 }
             }

@@ -180,7 +180,7 @@ final class RedisConnection implements AutoCloseable {
                 throw RedisException.lost("cannot parse the server's response: " + ErrorText.of(e));
             }
             String[] command = outstanding.removeFirst();
-            if (!(responses.get(responses.size() - 1) instanceof JedisDataException)) {
+            if (!(responses.getLast() instanceof JedisDataException)) {
                 connections.changeLog().executed(command);
             }
         }

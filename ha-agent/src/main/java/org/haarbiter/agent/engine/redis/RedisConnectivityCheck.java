@@ -119,8 +119,7 @@ final class RedisConnectivityCheck {
             return ConnectivityFailure.rejected(account.name() + " may not replicate from the source: run ACL SETUSER "
                     + account.name() + " +psync +replconf");
         }
-        return !ownRunId.isEmpty()
-                        && RedisConnection.text(replies.get(replies.size() - 1)).contains("run_id:" + ownRunId)
+        return !ownRunId.isEmpty() && RedisConnection.text(replies.getLast()).contains("run_id:" + ownRunId)
                 ? ConnectivityFailure.unreachable(
                         server + " points to the replica itself: 'address' must be reachable from other hosts")
                 : null;

@@ -525,7 +525,7 @@ final class RedisOperations {
                     || (current != null
                             && (sourceChanges || !snapshot.info().link().up()))) {
                 // It must not stay a primary, keep its old source, or resolve the name itself.
-                Object unused = seal(deadline);
+                Object _ = seal(deadline);
             }
             throw new EngineException(operation + ": " + e.getMessage(), e);
         }

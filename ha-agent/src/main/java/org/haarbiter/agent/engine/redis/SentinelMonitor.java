@@ -30,7 +30,7 @@ record SentinelMonitor(HostPort sentinel, String name, Map<String, String> optio
                 String[] parts = key.split(" ", 4);
                 monitors.computeIfAbsent(
                                 parts[1] + " " + parts[2],
-                                unused -> new SentinelMonitor(HostPort.parse(parts[1]), parts[2], new TreeMap<>()))
+                                _ -> new SentinelMonitor(HostPort.parse(parts[1]), parts[2], new TreeMap<>()))
                         .options()
                         .put(parts[3], value);
             }

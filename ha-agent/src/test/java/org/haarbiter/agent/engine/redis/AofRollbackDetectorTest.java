@@ -67,9 +67,9 @@ class AofRollbackDetectorTest {
     }
 
     private void continueHistory(String previousId, int previousOffset, String id, int offset) {
-        String role =
-                "role:master\nmaster_replid:%s\nmaster_repl_offset:%d\nmaster_replid2:%s\nsecond_repl_offset:%d\n";
-        probe("one", role.formatted(id, offset, previousId, previousOffset + 1), "always", offset);
+        String role = "role:master\nmaster_replid:%s\nmaster_repl_offset:%d\nmaster_replid2:%s\nsecond_repl_offset:%d\n"
+                .formatted(id, offset, previousId, previousOffset + 1);
+        probe("one", role, "always", offset);
     }
 
     @Test

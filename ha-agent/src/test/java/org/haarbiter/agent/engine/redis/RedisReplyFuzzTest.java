@@ -62,7 +62,7 @@ class RedisReplyFuzzTest {
         long deadline = System.nanoTime() + 10_000_000_000L;
         try (RedisConnection connection = new RedisConnection(
                 CONNECTIONS, new ResumableSocket(new CannedSocket(input), new ReplySizeLimit(), deadline))) {
-            List<Object> unused = connection.exchange(deadline, COMMANDS);
+            List<Object> _ = connection.exchange(deadline, COMMANDS);
             return "accepted";
         } catch (RedisException e) {
             return String.valueOf(e.getMessage());

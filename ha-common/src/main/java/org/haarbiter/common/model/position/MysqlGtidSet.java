@@ -179,7 +179,7 @@ public final class MysqlGtidSet implements Position {
         sorted.sort(java.util.Comparator.comparingLong(Range::first));
         List<Range> merged = new ArrayList<>();
         for (Range next : sorted) {
-            Range previous = merged.isEmpty() ? null : merged.get(merged.size() - 1);
+            Range previous = merged.isEmpty() ? null : merged.getLast();
             if (previous != null && next.first() <= previous.last() + 1) {
                 merged.set(merged.size() - 1, new Range(previous.first(), Math.max(previous.last(), next.last())));
             } else {

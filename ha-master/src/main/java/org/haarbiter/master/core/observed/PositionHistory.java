@@ -153,7 +153,7 @@ public final class PositionHistory {
         if (samples.isEmpty() || lastSeenMillis < 0 || replica.probedNanos() == Long.MIN_VALUE) {
             return;
         }
-        Sample last = samples.get(samples.size() - 1);
+        Sample last = samples.getLast();
         long contactNanos = replica.probedNanos() - Nanos.ofMillis(lastSeenMillis);
         if (contactNanos > replica.sinceNanos(MemberClock.RECEIVED)
                 && !replica.report().checks().receivingLargeTransaction()
@@ -182,7 +182,7 @@ public final class PositionHistory {
     /** The primary's last reported position; null if there is none. */
     @Nullable
     public Position newest() {
-        return samples.isEmpty() ? null : samples.get(samples.size() - 1).position();
+        return samples.isEmpty() ? null : samples.getLast().position();
     }
 
     /** The newest position that the primary had by this time; null if none is known. */

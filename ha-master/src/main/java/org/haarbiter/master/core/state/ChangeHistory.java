@@ -43,7 +43,7 @@ public record ChangeHistory(List<Change> entries, @Nullable Pause freeze) {
 
     /** The ID of the latest change; 0 before the first. */
     public long lastId() {
-        return entries.isEmpty() ? 0 : entries.get(entries.size() - 1).id();
+        return entries.isEmpty() ? 0 : entries.getLast().id();
     }
 
     /** The message for an ID that {@link #find} does not know. */

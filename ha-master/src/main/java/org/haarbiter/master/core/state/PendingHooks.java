@@ -114,7 +114,7 @@ public record PendingHooks(List<Switch> switches) {
 
     /** The switch in progress; null if there is none. */
     public @Nullable Switch inProgress() {
-        Switch last = switches.isEmpty() ? null : switches.get(switches.size() - 1);
+        Switch last = switches.isEmpty() ? null : switches.getLast();
         return last == null || last.end() != null ? null : last;
     }
 

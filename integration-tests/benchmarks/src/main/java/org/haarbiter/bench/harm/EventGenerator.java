@@ -171,7 +171,7 @@ final class EventGenerator {
     @SuppressWarnings("try")
     private void stormConnections(DatabaseServer primary, long endNanos) throws IOException, InterruptedException {
         DataClient client = cluster.servers().dataClient();
-        try (ConnectionHog unused = ConnectionHog.open(client, primary.address(), HELD_CONNECTIONS, Host.local())) {
+        try (ConnectionHog _ = ConnectionHog.open(client, primary.address(), HELD_CONNECTIONS, Host.local())) {
             inThreads(thread -> {
                 while (System.nanoTime() - endNanos < 0) {
                     try {
@@ -190,8 +190,9 @@ final class EventGenerator {
 
     private void occupyCpus() throws IOException, InterruptedException {
         int processes = BUSY_PROCESSES_PER_CORE * Runtime.getRuntime().availableProcessors();
-        String script = "for i in $(seq %d); do timeout %d sh -c 'while :; do :; done' & done; wait";
-        CommandOutput output = CommandOutput.run(new ProcessBuilder("sh", "-c", script.formatted(processes, seconds)));
+        String script = "for i in $(seq %d); do timeout %d sh -c 'while :; do :; done' & done; wait"
+                .formatted(processes, seconds);
+        CommandOutput output = CommandOutput.run(new ProcessBuilder("sh", "-c", script));
         if (!output.err().isEmpty()) {
             throw new IllegalStateException("The busy processes have failed: " + output.err());
         }

@@ -132,7 +132,7 @@ public final class HarmBench implements Callable<Integer> {
                 EventResult adopted = run.observe(control.getKey(), rate);
                 print(control.getKey(), control.getValue(), adopted);
                 harmless &= adopted.errors().isEmpty();
-                results.computeIfAbsent(engine.label(), unused -> new LinkedHashMap<>())
+                results.computeIfAbsent(engine.label(), _ -> new LinkedHashMap<>())
                         .put(
                                 control.getKey().toString(),
                                 new TreeMap<>(Map.of("control", control.getValue(), "adopted", adopted)));

@@ -47,7 +47,7 @@ final class BindingProbe {
 
     /** Binds the account, and returns the {@link System#nanoTime} of the acknowledgement. Call it once. */
     long bind() throws IOException {
-        String unused = send(centre, "PUT", path);
+        String _ = send(centre, "PUT", path);
         return System.nanoTime();
     }
 

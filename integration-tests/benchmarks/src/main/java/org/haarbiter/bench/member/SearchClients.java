@@ -37,7 +37,7 @@ public final class SearchClients implements AutoCloseable {
                 .timeout(Duration.ofSeconds(5))
                 .header("Authorization", "Bearer " + token(caller))
                 .build();
-        var unused = scheduler.scheduleAtFixedRate(() -> send(search), 0, 1_000_000 / rate, TimeUnit.MICROSECONDS);
+        var _ = scheduler.scheduleAtFixedRate(() -> send(search), 0, 1_000_000 / rate, TimeUnit.MICROSECONDS);
     }
 
     /**
@@ -61,13 +61,11 @@ public final class SearchClients implements AutoCloseable {
     }
 
     private void send(HttpRequest search) {
-        var unused = client.sendAsync(search, HttpResponse.BodyHandlers.discarding())
-                .handle((response, failure) -> {
-                    int status = response == null ? 0 : response.statusCode();
-                    String outcome =
-                            status == OK ? "answered" : status == TOO_MANY_REQUESTS ? "rate-limited" : "failed";
-                    return outcomes.merge(outcome, 1, Integer::sum);
-                });
+        var _ = client.sendAsync(search, HttpResponse.BodyHandlers.discarding()).handle((response, failure) -> {
+            int status = response == null ? 0 : response.statusCode();
+            String outcome = status == OK ? "answered" : status == TOO_MANY_REQUESTS ? "rate-limited" : "failed";
+            return outcomes.merge(outcome, 1, Integer::sum);
+        });
     }
 
     /** A human-readable count of the searches by outcome. */

@@ -234,7 +234,7 @@ final class ComparisonRun {
         List<HostPort> primaries = new ArrayList<>(
                 history.acks().stream().map(Acknowledgement::server).distinct().toList());
         HostPort last = history.acks().get(history.acks().size() - 1).server();
-        if (!last.equals(primaries.get(primaries.size() - 1))) {
+        if (!last.equals(primaries.getLast())) {
             primaries.add(last);
         }
         List<Acknowledgement> acks = acks();

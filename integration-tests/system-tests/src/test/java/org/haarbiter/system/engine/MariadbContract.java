@@ -504,7 +504,7 @@ abstract class MariadbContract extends SqlContract {
                             "-e",
                             "INSERT INTO app.writes VALUES (" + clients.size() + ")")
                     .start());
-            resources.add(clients.get(clients.size() - 1)::destroyForcibly);
+            resources.add(clients.getLast()::destroyForcibly);
         }
         awaitWaitingSession(primary);
         fence(primary);

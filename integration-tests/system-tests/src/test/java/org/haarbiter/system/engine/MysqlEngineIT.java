@@ -111,7 +111,7 @@ class MysqlEngineIT extends SqlContract {
     }
 
     private static void executeInBackground(EngineNode<SqlServer> node, String sql) {
-        var unused = CompletableFuture.runAsync(() -> execute(node, sql), task -> new Thread(task).start());
+        var _ = CompletableFuture.runAsync(() -> execute(node, sql), task -> new Thread(task).start());
     }
 
     /** Such a rotation, for example by logrotate, blocks every statement that reads the log's position. */

@@ -355,7 +355,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
 
         replica.engine.limitAcksToConnection(EngineNode.TIMEOUT);
         primary.server.executeAsRoot("KILL " + connection);
-        CompletableFuture<Void> unused =
+        CompletableFuture<Void> _ =
                 CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (2)"));
         replica.await(
                 "its reconnect",
@@ -461,7 +461,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             statement.execute("LOCK TABLES app.writes READ");
             primary.write(1);
             replica.engine.follow(new FollowRequest(primary.server.address(), false), EngineNode.TIMEOUT);
-            CompletableFuture<Void> unused =
+            CompletableFuture<Void> _ =
                     CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (2)"));
             primary.await("a commit without an ack", obs -> obs.waitingMillis() > 200 && obs.syncReplicas() == 0);
             replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
@@ -532,7 +532,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             resources.add(group);
             for (SqlServer server : group.servers()) {
                 nodes.add(network.host(server.name()).call(() -> newNode(server, TestAccount.AGENT.password())));
-                nodes.get(nodes.size() - 1).awaitState(ServerState.RUNNING);
+                nodes.getLast().awaitState(ServerState.RUNNING);
             }
             EngineNode<SqlServer> primary = nodes.get(0);
             primary.engine.promote(new PromoteRequest(1, "", 1), () -> true, EngineNode.TIMEOUT);
@@ -560,7 +560,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                     .contains(network.host("frozen").address());
 
             network.cut(network.host("frozen"));
-            CompletableFuture<Void> unused =
+            CompletableFuture<Void> _ =
                     CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (2)"));
             long waitedMillis = primary.await("no sync replica", obs -> obs.syncReplicas() == 0)
                     .waitingMillis();

@@ -61,7 +61,7 @@ class DurabilityIT {
             cluster.recover(TIMEOUT);
             SqlServer primary = cluster.awaitSteady(TIMEOUT);
             List<SqlServer> replicas = cluster.servers().sqlGroup().servers().stream()
-                    .filter(server -> server != primary)
+                    .filter(server -> !server.equals(primary))
                     .toList();
             // A replica without any transaction counts as wiped, and the group would wait for an operator.
             primary.executeAsRoot("SET sql_log_bin=1", "CREATE DATABASE earlier");
@@ -127,7 +127,7 @@ class DurabilityIT {
                 99,
                 cluster.spec().workDir());
         SqlServer member = cluster.servers().sqlGroup().servers().stream()
-                .filter(server -> server != primary)
+                .filter(server -> !server.equals(primary))
                 .findFirst()
                 .orElseThrow();
         try (SqlServer unmanaged = mysql ? new MysqlServer(spec) : new MariadbServer(spec)) {
@@ -212,7 +212,7 @@ class DurabilityIT {
                 .as(group.problems().toString())
                 .isEqualTo(mysql ? "4294967295" : "1");
         SqlServer replica = cluster.servers().sqlGroup().servers().stream()
-                .filter(server -> server != primary)
+                .filter(server -> !server.equals(primary))
                 .findFirst()
                 .orElseThrow();
         String flag = mysql ? "rpl_semi_sync_replica_enabled" : "rpl_semi_sync_slave_enabled";
@@ -238,7 +238,7 @@ class DurabilityIT {
     private static void verifyNoSyncReplicaPolicies(TestCluster cluster) throws Exception {
         SqlServer primary = cluster.awaitSteady(TIMEOUT);
         List<SqlServer> replicas = cluster.servers().sqlGroup().servers().stream()
-                .filter(server -> server != primary)
+                .filter(server -> !server.equals(primary))
                 .toList();
         WriteWorkload load = WriteWorkload.start(
                 cluster.dns().writeTarget(),

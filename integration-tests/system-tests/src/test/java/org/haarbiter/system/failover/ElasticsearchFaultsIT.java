@@ -285,7 +285,7 @@ class ElasticsearchFaultsIT {
 
     private static double lastAckMillis(WriteWorkload load, long since) {
         List<WriteHistory.Acknowledgement> acks = load.history().acks();
-        return (acks.get(acks.size() - 1).ackedNanos() - since) / 1e6;
+        return (acks.getLast().ackedNanos() - since) / 1e6;
     }
 
     private ElasticsearchCluster checkHistory(

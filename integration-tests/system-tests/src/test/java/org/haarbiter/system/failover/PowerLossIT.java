@@ -184,7 +184,7 @@ class PowerLossIT {
 
     private static List<SqlServer> others(TestCluster cluster, SqlServer primary) {
         return cluster.servers().sqlGroup().servers().stream()
-                .filter(server -> server != primary)
+                .filter(server -> !server.equals(primary))
                 .toList();
     }
 

@@ -144,7 +144,7 @@ class MemberCacheIT {
             outOfOrder += next.version() < version(next.member(), next.due()) ? 1 : 0;
             due.add(MemberDocument.of(new MemberProfile(next.member(), next.version(), List.of())));
         }
-        Object unused = withRetries(() -> {
+        Object _ = withRetries(() -> {
             cache.put(due);
             return due;
         });

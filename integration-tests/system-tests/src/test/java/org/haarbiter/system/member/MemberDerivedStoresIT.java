@@ -138,7 +138,7 @@ class MemberDerivedStoresIT {
     void startServers(@TempDir Path directory) throws Exception {
         workDir = directory;
         tls = new TestCa(workDir, "servers").issue("server", "RSA", "ip:" + HOST);
-        TlsSettings unused = new TestCa(workDir, "other").issue("impostor", "RSA", "ip:" + HOST);
+        TlsSettings _ = new TestCa(workDir, "other").issue("impostor", "RSA", "ip:" + HOST);
         writeLogin("login.yaml", "member-test");
         writeLogin("wrong.yaml", "wrong-password");
         var group = ReplicatedGroup.start(List.of(spec("mysql", 21_800, List.of())), MysqlServer::new);
@@ -324,7 +324,7 @@ class MemberDerivedStoresIT {
         try (Jedis root = redis.connect(TestAccount.ROOT)) {
             await("the watermark advances").until(() -> {
                 // A login has the timeout of a read, so it must precede the pause.
-                Watermark unused = cache().watermark(shard());
+                Watermark _ = cache().watermark(shard());
                 root.clientPause(300);
                 Watermark from = cache().watermark(shard());
                 root.clientPause(300);

@@ -248,7 +248,7 @@ class BadInputIT {
     private static SqlServer replica(TestCluster cluster) throws IOException {
         SqlServer primary = cluster.awaitSteady(TIMEOUT);
         return cluster.servers().sqlGroup().servers().stream()
-                .filter(s -> s != primary)
+                .filter(s -> !s.equals(primary))
                 .findFirst()
                 .orElseThrow();
     }

@@ -315,7 +315,7 @@ class DbaToolsIT {
         // The agent disconnects it if the failover needs the applier.
         locking.finish();
         assertThat(change.finish()).isNotZero();
-        await(primary == a ? c : a, "is healthy", MemberView::healthy);
+        await(primary.equals(a) ? c : a, "is healthy", MemberView::healthy);
         assertThat(load.findLostWrites(primary)).isEmpty();
 
         dropLeftoversOfSchemaChange(primary);

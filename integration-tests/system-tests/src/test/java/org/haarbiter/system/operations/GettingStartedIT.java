@@ -383,7 +383,7 @@ class GettingStartedIT {
         }
         assertThat(statements).anyMatch(s -> s.startsWith("CHANGE")).anyMatch(s -> s.startsWith("GRANT"));
         for (SqlServer server : servers) {
-            boolean first = server == servers.get(0);
+            boolean first = server.equals(servers.get(0));
             server.executeAsRoot(statements.stream()
                     .filter(statement -> !first || !statement.startsWith("CHANGE"))
                     .map(statement -> statement

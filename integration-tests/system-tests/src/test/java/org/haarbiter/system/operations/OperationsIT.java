@@ -384,7 +384,7 @@ class OperationsIT {
         recover(cluster);
         SqlServer oldPrimary = cluster.awaitSteady(TIMEOUT);
         SqlServer target = cluster.servers().sqlGroup().servers().stream()
-                .filter(s -> s != oldPrimary)
+                .filter(s -> !s.equals(oldPrimary))
                 .findFirst()
                 .orElseThrow();
         CompletableFuture<CommandOutput> result = new CompletableFuture<>();
@@ -592,7 +592,7 @@ class OperationsIT {
     void decommissionedMemberIsRemoved() throws Exception {
         SqlServer primary = cluster.awaitSteady(TIMEOUT);
         SqlServer retired = cluster.servers().sqlGroup().servers().stream()
-                .filter(s -> s != primary)
+                .filter(s -> !s.equals(primary))
                 .findFirst()
                 .orElseThrow();
         String[] remove = {"member", "remove", GROUP, retired.name(), "--yes", "--reason", "its host is gone"};

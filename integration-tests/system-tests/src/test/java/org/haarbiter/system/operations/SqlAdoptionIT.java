@@ -62,7 +62,7 @@ class SqlAdoptionIT extends SqlAdoptionContract {
         startGroup("idle", 5, Engine.MARIADB, MariadbServer::new, List.of("", "", ""));
         startAgents();
         awaitSuccess("adopt", group, "--yes");
-        if (awaitSteady() == primary()) {
+        if (awaitSteady().equals(primary())) {
             awaitSuccess("switchover", group, "--reason", "test");
         }
         SqlServer second = awaitSteady();

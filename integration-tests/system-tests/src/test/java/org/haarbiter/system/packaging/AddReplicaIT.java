@@ -181,7 +181,7 @@ class AddReplicaIT {
 
         final void assertNewMemberHasAllWrites() throws Exception {
             List<String> ids = awaitWrites();
-            hosts.await(NEW, listWrites() + " | grep -x " + ids.get(ids.size() - 1));
+            hosts.await(NEW, listWrites() + " | grep -x " + ids.getLast());
             assertThat(run(NEW, listWrites()).lines()).containsAll(ids);
         }
 

@@ -229,7 +229,7 @@ class ProtectRunningRedisGroupIT {
             System.out.println(step + ": " + rows.size() + " writes so far; longest gap " + longest + " ms");
             softly.assertThat(longest).as("longest gap in ms during: " + step).isLessThanOrEqualTo(maxGapMillis);
             for (int n : TutorialHosts.ALL) {
-                hosts.await(n, REDIS + "SISMEMBER writes " + rows.get(rows.size() - 1)[0] + " | grep -x 1");
+                hosts.await(n, REDIS + "SISMEMBER writes " + rows.getLast()[0] + " | grep -x 1");
                 Set<String> stored = run(n, REDIS + "SMEMBERS writes").lines().collect(Collectors.toSet());
                 assertThat(rows.stream().map(row -> row[0]).filter(id -> !stored.contains(id)))
                         .as("writes missing on db-" + n)

@@ -237,10 +237,7 @@ class ProtectRunningSqlGroupIT {
                     .as("longest gap in ms during: " + step)
                     .isLessThanOrEqualTo(maxGapMillis);
             for (int n : step.equals("failover") ? List.of(primary()) : TutorialHosts.ALL) {
-                hosts.await(
-                        n,
-                        "mariadb -e 'SELECT id FROM shop.orders WHERE id=" + rows.get(rows.size() - 1)[0]
-                                + "' | grep id");
+                hosts.await(n, "mariadb -e 'SELECT id FROM shop.orders WHERE id=" + rows.getLast()[0] + "' | grep id");
                 Set<String> stored = run(n, "mariadb -Ne 'SELECT id FROM shop.orders'")
                         .lines()
                         .collect(Collectors.toSet());
@@ -253,7 +250,7 @@ class ProtectRunningSqlGroupIT {
         /** The host that acknowledged the latest write. */
         private int primary() throws IOException {
             List<String[]> rows = DebianHosts.acknowledged(writes);
-            String address = rows.get(rows.size() - 1)[2];
+            String address = rows.getLast()[2];
             return TutorialHosts.ALL.stream()
                     .filter(n -> TutorialHosts.address(n).equals(address))
                     .findFirst()

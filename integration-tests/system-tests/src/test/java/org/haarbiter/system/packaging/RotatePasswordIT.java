@@ -214,7 +214,7 @@ class RotatePasswordIT {
                 checkOnlyAccount(current, old, n);
             }
             List<Long> ids = awaitWrites();
-            assertThat(ids.get(ids.size() - 1) - ids.get(before - 1))
+            assertThat(ids.getLast() - ids.get(before - 1))
                     .as("attempted writes, of which none may fail")
                     .isEqualTo(ids.size() - before);
             assertThat(primary()).isEqualTo(primary);
@@ -297,7 +297,7 @@ class RotatePasswordIT {
         void checkWrites(List<Integer> members) throws Exception {
             List<String> ids = awaitWrites().stream().map(String::valueOf).toList();
             for (int n : members) {
-                hosts.await(n, listWrites() + " | grep -x " + ids.get(ids.size() - 1));
+                hosts.await(n, listWrites() + " | grep -x " + ids.getLast());
                 Set<String> stored = run(n, listWrites()).lines().collect(Collectors.toSet());
                 assertThat(ids.stream().filter(id -> !stored.contains(id)))
                         .as("writes missing on db-" + n)

@@ -106,7 +106,7 @@ public final class ChaosMain implements Callable<Integer> {
     /** Exits with 0 if every episode passed, with 1 if one failed, and with 2 for invalid options. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new ChaosMain())
-                .setParameterExceptionHandler((e, unused) -> usageError(e))
+                .setParameterExceptionHandler((e, _) -> usageError(e))
                 .execute(arguments));
     }
 

@@ -451,7 +451,7 @@ final class EpisodeRunner {
 
     /** The site that the first fault has taken from the group. */
     private String lostSite(List<String> promoted) {
-        return roles.lostSite(faults.get(0), promoted.isEmpty() ? before.primary() : promoted.get(promoted.size() - 1))
+        return roles.lostSite(faults.get(0), promoted.isEmpty() ? before.primary() : promoted.getLast())
                 .name();
     }
 

@@ -175,6 +175,6 @@ final class ResourceSamples {
         List<Long> series = series(resource);
         return series.stream().allMatch(value -> value == 0)
                 ? ""
-                : String.format(Locale.ROOT, "%d (%+d)", series.get(series.size() - 1), Resource.rise(series));
+                : String.format(Locale.ROOT, "%d (%+d)", series.getLast(), Resource.rise(series));
     }
 }

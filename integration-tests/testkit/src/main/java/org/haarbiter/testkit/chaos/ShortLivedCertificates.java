@@ -28,7 +28,7 @@ final class ShortLivedCertificates implements AutoCloseable {
     private int renewals;
 
     ShortLivedCertificates() throws IOException {
-        var unused = renewer.scheduleWithFixedDelay(this::renewAll, RENEWAL_SECONDS, RENEWAL_SECONDS, TimeUnit.SECONDS);
+        var _ = renewer.scheduleWithFixedDelay(this::renewAll, RENEWAL_SECONDS, RENEWAL_SECONDS, TimeUnit.SECONDS);
     }
 
     SSLSocketFactory adminSockets() {

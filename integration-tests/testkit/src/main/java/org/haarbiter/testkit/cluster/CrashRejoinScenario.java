@@ -311,7 +311,7 @@ public final class CrashRejoinScenario implements AutoCloseable {
         Path trigger =
                 random.nextBoolean() ? marker : stateDirectory(server).resolve("errant-transactions/truncated.part");
         List<String> logs = Files.readAllLines(server.dataDir().resolve("binlog.index"));
-        Path log = server.dataDir().resolve(logs.get(logs.size() - 1));
+        Path log = server.dataDir().resolve(logs.getLast());
         long size = Files.size(log);
         CompletableFuture.runAsync(CrashRejoinScenario::useRealTimePriority, killer)
                 .join();

@@ -112,13 +112,13 @@ public final class FakeFleet implements AutoCloseable {
                 var thread = loop(first / MEMBERS).executor();
                 long millis = (long) slot * SLOT_MILLIS;
                 // Not scheduled at a fixed rate, which would send delayed heartbeats in a burst.
-                var unused = thread.schedule(() -> sendHeartbeats(batch, thread), millis, TimeUnit.MILLISECONDS);
+                var _ = thread.schedule(() -> sendHeartbeats(batch, thread), millis, TimeUnit.MILLISECONDS);
             }
         }
     }
 
     private void sendHeartbeats(List<FakeAgent> batch, ScheduledExecutorService thread) {
-        var unused = thread.schedule(
+        var _ = thread.schedule(
                 () -> sendHeartbeats(batch, thread), timing.heartbeatIntervalMillis(), TimeUnit.MILLISECONDS);
         batch.forEach(FakeAgent::sendHeartbeat);
     }
@@ -169,7 +169,7 @@ public final class FakeFleet implements AutoCloseable {
     public void restart(int group, int number, Duration pause) {
         FakeAgent member = membersOf(group).get(number - 1);
         loop(group).executor().execute(member::stop);
-        var unused = loop(group).executor().schedule(member::start, pause.toMillis(), TimeUnit.MILLISECONDS);
+        var _ = loop(group).executor().schedule(member::start, pause.toMillis(), TimeUnit.MILLISECONDS);
     }
 
     public int expiredLeases() {

@@ -36,7 +36,7 @@ public final class PollingClients implements AutoCloseable {
         for (int i = 0; i < count; i++) {
             HostPort master = api.masters().get(i % api.masters().size());
             List<String> paths = i % 2 == 0 ? consolePaths : HACTL_PATHS;
-            var unused = executor.scheduleAtFixedRate(
+            var _ = executor.scheduleAtFixedRate(
                     () -> paths.forEach(path -> poll(master, path)), 1_000L * i / count, 1_000, TimeUnit.MILLISECONDS);
         }
     }

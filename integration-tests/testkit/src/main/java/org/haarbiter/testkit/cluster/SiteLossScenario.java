@@ -112,8 +112,7 @@ public final class SiteLossScenario {
                         .filter(p -> p.code() == ProblemCode.MASS_FAILURE_SUSPECTED
                                 || p.code() == ProblemCode.SWITCHES_QUEUED)
                         .map(Problem::message)
-                        .filter(p -> messages.isEmpty()
-                                || !messages.get(messages.size() - 1).equals(p))
+                        .filter(p -> messages.isEmpty() || !messages.getLast().equals(p))
                         .forEach(messages::add);
                 boolean allServed = status.groups().stream()
                         .filter(group -> !group.name().equals(TestCluster.GROUP))

@@ -319,7 +319,7 @@ public final class SiteReturnScenario {
     /** Measures from the last sample before the transfer to the first one after it. */
     private void checkBandwidth(String member, List<Sample> samples) throws IOException {
         Sample first = samples.get(0);
-        Sample last = samples.get(samples.size() - 1);
+        Sample last = samples.getLast();
         Sample start = samples.stream()
                 .filter(sample -> sample.bytes() - first.bytes() < MIB)
                 .reduce(first, (a, b) -> b);

@@ -32,8 +32,7 @@ public final class TestDisks {
         if (enabled) {
             Files.createDirectories(
                     directory, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-            disks.computeIfAbsent(host, unused -> new ArrayList<>())
-                    .add(LoopbackDisk.mountAt(directory, DISK_MEGABYTES));
+            disks.computeIfAbsent(host, _ -> new ArrayList<>()).add(LoopbackDisk.mountAt(directory, DISK_MEGABYTES));
         }
     }
 

@@ -105,7 +105,7 @@ public final class ReplicatedGroup<S extends DatabaseServer> implements AutoClos
                     preparation.prepare(server);
                     server.start();
                     server.awaitReady(START_TIMEOUT);
-                    if (server != primary()) {
+                    if (!server.equals(primary())) {
                         server.provisionReplicaOf(primary());
                     }
                     return server;
@@ -152,7 +152,7 @@ public final class ReplicatedGroup<S extends DatabaseServer> implements AutoClos
         // retrying.
         primary().enableWritesManually();
         for (S server : servers) {
-            if (server != primary()) {
+            if (!server.equals(primary())) {
                 server.replicateManually(primary());
             }
         }

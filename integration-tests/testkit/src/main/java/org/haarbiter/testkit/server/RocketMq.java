@@ -143,7 +143,7 @@ public final class RocketMq implements AutoCloseable {
     /** Starts the name server and the brokers, and waits until a master broker is elected. */
     public void start() throws IOException {
         launch();
-        ChildProcess unused = awaitMaster();
+        ChildProcess _ = awaitMaster();
     }
 
     /** Starts the name server and the brokers without waiting for a master; {@link #awaitMaster} waits for one. */

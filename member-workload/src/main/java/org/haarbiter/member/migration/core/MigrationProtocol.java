@@ -76,7 +76,7 @@ public final class MigrationProtocol {
                         .filter(request -> request.member() > afterMember && request.member() <= lastMember)
                         .toList();
                 complete &= inRange.isEmpty() || mirror(state, inRange);
-                page = authority(state).pending(page.get(page.size() - 1));
+                page = authority(state).pending(page.getLast());
             }
             if (complete) {
                 return true;
@@ -95,7 +95,7 @@ public final class MigrationProtocol {
 
     /** Copies members to the shards. They must have been read from the legacy database after the state was. */
     public void copy(MigrationState state, List<MemberProfile> members) throws ShardException {
-        Object unused = storeInShards(state, members, List.of());
+        Object _ = storeInShards(state, members, List.of());
     }
 
     /**
@@ -116,7 +116,7 @@ public final class MigrationProtocol {
         shards.logAgain(state.epoch(), after, last, newer);
         // An account's former member may be in a later range, so only the last range retries the earlier ones.
         // The authority does not pass until the log is empty.
-        boolean unused = drain(state, last == Long.MAX_VALUE ? 0 : after, last);
+        boolean _ = drain(state, last == Long.MAX_VALUE ? 0 : after, last);
         return members.size();
     }
 

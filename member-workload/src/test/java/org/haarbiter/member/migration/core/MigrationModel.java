@@ -181,7 +181,7 @@ final class MigrationModel {
         return () -> {
             MemberWriter writer = source.get();
             if (writer != null) {
-                Object unused = bind
+                Object _ = bind
                         ? writer.bind(member, ACCOUNT, "bind" + member)
                         : writer.unbind(member, ACCOUNT, "unbind" + member);
             }
@@ -230,7 +230,7 @@ final class MigrationModel {
             MigrationState state = readState();
             shards.fenceDirectWrites(state.epoch());
             for (long id : MEMBERS) {
-                int unused = protocol.copyBack(state, id - 1, id, legacy.read(List.of(id)));
+                int _ = protocol.copyBack(state, id - 1, id, legacy.read(List.of(id)));
             }
         };
     }

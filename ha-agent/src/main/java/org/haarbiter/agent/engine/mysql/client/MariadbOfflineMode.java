@@ -106,7 +106,7 @@ public final class MariadbOfflineMode {
 
     /** True if the response to {@link #disconnectSql} shows the server in offline mode. */
     public static boolean isOnAfterDisconnect(List<QueryResult> results) {
-        return results.get(results.size() - 1).text(0, 0).equals("1");
+        return results.getLast().text(0, 0).equals("1");
     }
 
     /** A value of {@code init_connect} as the operator has set it. */

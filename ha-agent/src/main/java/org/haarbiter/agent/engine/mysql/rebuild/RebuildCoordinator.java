@@ -228,7 +228,7 @@ public final class RebuildCoordinator {
     /** Exports everything that the server has logged since its binary log was reset; null if there is nothing. */
     public @Nullable ErrantTransactions exportResetLogs(
             String serverId, List<Path> logs, Path directory, Deadline deadline) throws EngineException {
-        Path newest = logs.get(logs.size() - 1);
+        Path newest = logs.getLast();
         String lastWrite;
         try {
             lastWrite = Files.getLastModifiedTime(newest).toString();

@@ -230,7 +230,7 @@ public final class BinlogTruncator implements LogTruncator {
         if (logs.isEmpty()) {
             throw new EngineException(primary.logIndex() + " is empty");
         }
-        Path log = dataDirectory.resolve(logs.get(logs.size() - 1)).normalize();
+        Path log = dataDirectory.resolve(logs.getLast()).normalize();
         Path base = primary.logBasename();
         String name = String.valueOf(log.getFileName());
         if (!name.matches(Pattern.quote(String.valueOf(base.getFileName())) + "\\.\\d+")

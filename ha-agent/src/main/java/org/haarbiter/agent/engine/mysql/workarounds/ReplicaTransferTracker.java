@@ -54,7 +54,7 @@ final class ReplicaTransferTracker {
         syncReplicaResponds = responsive > Math.max(0, dumpThreads - syncReplicas);
         deliveries.forEach((port, delivery) -> {
             // A connection that has received far more than the commits is reading old logs, and may never send an ack.
-            long transferred = delivery.bytes() - initialBytes.computeIfAbsent(port, unused -> delivery.bytes());
+            long transferred = delivery.bytes() - initialBytes.computeIfAbsent(port, _ -> delivery.bytes());
             boolean mayEndWait = dumpThreads <= syncReplicas || transferred <= 2 * pendingBytes;
             if ((syncReplicaResponds || leaderResponds)
                     && mayEndWait

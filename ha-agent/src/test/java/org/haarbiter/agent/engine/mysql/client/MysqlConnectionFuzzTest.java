@@ -58,7 +58,7 @@ class MysqlConnectionFuzzTest {
 
     private static String readRemote(byte[] input) throws IOException, GeneralSecurityException {
         InputStream in = new ByteArrayInputStream(input) {
-            /** The driver discards the available bytes before it sends a command. */
+            // The driver discards the available bytes before it sends a command.
             @Override
             public synchronized int available() {
                 return 0;

@@ -91,7 +91,7 @@ class BinlogTailTest {
     void rejectsDamagedCompressedTransactionWithValidChecksum() throws IOException {
         byte[] log = logUpTo(15);
         List<Integer> events = events(log);
-        int payload = events.get(events.size() - 1);
+        int payload = events.getLast();
         Arrays.fill(log, payload + 40, log.length, (byte) 0xff);
         repairChecksum(log, payload, length(log, payload));
         assertThatThrownBy(() -> find(log, "1-14")).hasMessageContaining("compressed transaction is damaged");

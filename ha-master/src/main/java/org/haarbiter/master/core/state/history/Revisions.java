@@ -38,7 +38,7 @@ public record Revisions(long newest, List<Long> tokens) {
     }
 
     public long newestToken() {
-        return tokens.isEmpty() ? 0 : tokens.get(tokens.size() - 1);
+        return tokens.isEmpty() ? 0 : tokens.getLast();
     }
 
     /** True if the stamp belongs to one of these decisions, or is too old to check. */
