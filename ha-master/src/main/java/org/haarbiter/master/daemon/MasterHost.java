@@ -5,6 +5,7 @@ import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.SecureDirectoryStream;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -76,8 +77,12 @@ record MasterHost(@Nullable Path directory) {
 
     /** Throws for a link: the service user may own the parent, and replace a new directory with one. */
     static void setPermissions(Path path, String permissions) throws IOException {
-        Files.getFileAttributeView(path, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS)
-                .setPermissions(PosixFilePermissions.fromString(permissions));
+        // In Java 25.0.3, the view from Files.getFileAttributeView follows the link despite NOFOLLOW_LINKS.
+        try (SecureDirectoryStream<Path> parent =
+                (SecureDirectoryStream<Path>) Files.newDirectoryStream(path.resolveSibling(""))) {
+            parent.getFileAttributeView(path.getFileName(), PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS)
+                    .setPermissions(PosixFilePermissions.fromString(permissions));
+        }
     }
 
     /** Writes the settings beside their final place, and returns that file. Throws if they are invalid. */
