@@ -49,7 +49,7 @@
     <!-- Half of the test classes mostly wait. Small modules use one fork, because each JVM loads and compiles the same code. -->
     <test.forks>4</test.forks>
     <!-- The optimizing compiler would take CPU time from the servers. The other flags are those of scripts/bin/launch.sh. -->
-    <test.jvm.flags>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</test.jvm.flags>
+    <test.jvm.flags>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC --illegal-native-access=allow --sun-misc-unsafe-memory-access=allow</test.jvm.flags>
     <netty.version>4.2.22.Final</netty.version>
     <protobuf.version>4.37.1</protobuf.version>
     <jackson.version>2.23.1</jackson.version>

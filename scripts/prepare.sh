@@ -105,6 +105,6 @@ run_java() {
   local target=$home/integration-tests/$module/target jars flags
   jars=("$target/$module"-*[0-9].jar)
   read -ra flags <<<"${java_flags:--Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1}"
-  (cd "$home" && exec "${JAVA_HOME:+$JAVA_HOME/bin/}java" --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow \
+  (cd "$home" && exec "${JAVA_HOME:+$JAVA_HOME/bin/}java" --illegal-native-access=allow --sun-misc-unsafe-memory-access=allow \
     "${flags[@]}" -cp "${jars[0]}:$target/lib/*" "$main" "$@")
 }

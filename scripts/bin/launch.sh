@@ -55,7 +55,8 @@ launch() {
   find_program "$module"
   require_java "$java"
   # Otherwise Java warns at each start: JNA and RocksDB load native code, and jraft and Protobuf use sun.misc.Unsafe.
-  flags+=(--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow)
+  # --enable-native-access would disable a part of the JDK's CDS archive.
+  flags+=(--illegal-native-access=allow --sun-misc-unsafe-memory-access=allow)
   # JNA would unpack its native library into the user's home, where the database, which runs as the same user, could
   # replace it. An image has no such directory, and shares no home.
   if [ -d "$libraries/com/sun/jna" ]; then
@@ -73,7 +74,8 @@ launch() {
   elif [ "$archive" = /usr/lib/ha-arbiter/master/ha-master.jsa ] && [ "$EUID" != "$(id -u ha-arbiter 2>/dev/null)" ]; then
     : # The package's service user has created the archive, so no other user may run its code.
   elif [ "$archive" -nt "$jar" ]; then
-    flags+=("-XX:SharedArchiveFile=$archive" -Xlog:cds=error -Xlog:cds+dynamic=error)
+    # After an update of Java, the JVM runs without the archive, and would say so on the standard output.
+    flags+=("-XX:SharedArchiveFile=$archive" '-Xlog:cds*=off' '-Xlog:aot*=off')
   fi
   local priority=()
   if [ -n "${niceness:-}" ] && [ "$(nice -n "$niceness" nice 2>/dev/null)" = "$niceness" ]; then
