@@ -5,7 +5,7 @@ ARG OS_IMAGE
 
 FROM ${JDK_IMAGE} AS runtime
 # jdeps does not find the last module, which is loaded by reflection.
-RUN jlink --output /opt/java --no-header-files --no-man-pages --add-modules \
+RUN jlink --output /opt/java --no-header-files --no-man-pages --exclude-files '**.debuginfo' --add-modules \
   java.logging,java.management,java.naming,java.net.http,java.security.sasl,java.sql,jdk.jfr,jdk.management,jdk.unsupported,jdk.net \
   && /opt/java/bin/java -Xshare:dump >/dev/null
 
