@@ -116,7 +116,8 @@
         </exclusions>
       </dependency>
       <dependency>
-        <groupId>org.mariadb.jdbc</groupId><artifactId>mariadb-java-client</artifactId><version>4.0.0</version>
+        <!-- Not 4.0, which looks up the URL's host before it calls ha-client's socket factory, and needs Java 17. -->
+        <groupId>org.mariadb.jdbc</groupId><artifactId>mariadb-java-client</artifactId><version>3.5.11</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency><groupId>org.springframework</groupId><artifactId>spring-context</artifactId><version>7.1.1</version></dependency>

@@ -357,8 +357,6 @@ install_opensearch() { unpack_test_build OpenSearch 3.8.0; }
 # Debian has dropped it.
 install_java_11() {
   local prefix=$servers_dir/java-11 kind='a directory with bin/java'
-  # MariaDB Connector/J 4 needs Java 17.
-  maven_jars MariaDB-Connector-J-3 org.mariadb.jdbc:mariadb-java-client:3.5.11
   present java_11_good HA_JAVA_11 'Java 11' "$prefix" && return
   if ! command -v micromamba >/dev/null; then
     say "Java 11: not installed, so its test will be skipped. Install micromamba and run this script again, or set HA_JAVA_11 to its JAVA_HOME."

@@ -179,11 +179,6 @@ public final class ServerBinaries {
                 .filter(java -> readVersion(java, "-version").contains("version \"11"));
     }
 
-    /** The directory with the jars of MariaDB Connector/J 3, which runs on Java 11. */
-    public static Path mariadbDriverForJava11() {
-        return directory().resolve("mariadb-connector-j-3/lib").toAbsolutePath();
-    }
-
     private static Path home(String name, String variable) {
         String override = System.getenv().getOrDefault(variable, "");
         return (override.isEmpty() ? directory().resolve(name) : Path.of(override)).toAbsolutePath();

@@ -183,14 +183,13 @@ abstract class LibraryContract {
         Optional<Path> java = ServerBinaries.java11();
         Assumptions.assumeTrue(java.isPresent(), "needs micromamba, to install Java 11");
         Path log = RESOURCES.workDir().resolve("java-11.log");
-        String driver = url.startsWith("jdbc:mariadb:")
-                ? ServerBinaries.mariadbDriverForJava11() + "/*"
-                : "" + location(DriverManager.getDriver(url).getClass());
         List<String> command = List.of(
                 java.orElseThrow().toString(),
                 "-XX:TieredStopAtLevel=1",
                 "-cp",
-                location(HaDataSource.class) + File.pathSeparator + driver,
+                location(HaDataSource.class)
+                        + File.pathSeparator
+                        + location(DriverManager.getDriver(url).getClass()),
                 TESTS.resolve("clients/Java11Application.java").toString(),
                 xaDataSource().getClass().getName(),
                 url + BankApplication.COMMIT_TABLE_OPTION);
