@@ -611,9 +611,10 @@ class OperationsIT {
                                 // The primary's agent closes its connection to the removed member shortly afterwards.
                                 && group.problems().stream()
                                         .noneMatch(problem -> problem.toString().contains(retired.name())));
-        // Unlike the group's view, the status is cached for up to a second.
+        // Unlike the group's view, the status is cached for up to a second. The last failover may name the member.
         Polling.await("the status omits the member", TIMEOUT)
-                .untilAsserted(() -> assertThat(hactlOk(cluster, "status")).doesNotContain(retired.name()));
+                .untilAsserted(() -> assertThat(hactlOk(cluster, "status").replaceAll("(?m)^Failover of .*", ""))
+                        .doesNotContain(retired.name()));
     }
 
     @Test
