@@ -35,7 +35,7 @@ docker exec tests chown -R root: /src
 # The scripts assume these packages, which the minimal image lacks. Debian's unstable suite needs the current keyring.
 docker exec tests apt-get update -qq
 docker exec --env DEBIAN_FRONTEND=noninteractive tests apt-get install -y -qq --no-install-recommends \
-  ca-certificates debian-archive-keyring git netbase openssl perl python3 unzip xz-utils
+  ca-certificates debian-archive-keyring git libatomic1 netbase openssl perl python3 unzip xz-utils
 
 # Debian 12's versions of these are too old.
 add_tool() {
