@@ -162,13 +162,15 @@ class ServerWatchdogTest {
         fenceStarted.acquire();
 
         WatchdogClient next = new WatchdogClient(settings);
-        CompletableFuture<Void> started = CompletableFuture.runAsync(() -> {
-            try {
-                next.start();
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
-            }
-        });
+        CompletableFuture<Void> started = CompletableFuture.runAsync(
+                () -> {
+                    try {
+                        next.start();
+                    } catch (IOException e) {
+                        throw new UncheckedIOException(e);
+                    }
+                },
+                Thread.ofPlatform()::start);
         assertThatThrownBy(() -> started.get(500, TimeUnit.MILLISECONDS)).isInstanceOf(TimeoutException.class);
         fenceMayEnd.release();
         started.get();

@@ -348,7 +348,8 @@ class LinkTest {
         int version = FormatVersion.CURRENT + 2;
         try (ServerSocket other = new ServerSocket(endpoint.port(), 50, InetAddress.getByName(HOST))) {
             var problem = CompletableFuture.supplyAsync(
-                    () -> String.valueOf(TlsConnectivityCheck.run(endpoint, null, "g", "m", 15_000)));
+                    () -> String.valueOf(TlsConnectivityCheck.run(endpoint, null, "g", "m", 15_000)),
+                    Thread.ofPlatform()::start);
             try (Socket accepted = other.accept()) {
                 accepted.getOutputStream().write(delimited(withVersion(MessageEncoder.pong(), version)));
                 assertThat(problem.get())

@@ -254,15 +254,17 @@ class JraftNodeTest {
             Member leaving = cluster.follower();
             List<String> acknowledged = Collections.synchronizedList(new ArrayList<>());
             AtomicBoolean stop = new AtomicBoolean();
-            CompletableFuture<Void> client = CompletableFuture.runAsync(() -> {
-                for (int i = 0; !stop.get(); i++) {
-                    String value = "word-" + i;
-                    leader.propose(value)
-                            .orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS)
-                            .join();
-                    acknowledged.add(value);
-                }
-            });
+            CompletableFuture<Void> client = CompletableFuture.runAsync(
+                    () -> {
+                        for (int i = 0; !stop.get(); i++) {
+                            String value = "word-" + i;
+                            leader.propose(value)
+                                    .orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS)
+                                    .join();
+                            acknowledged.add(value);
+                        }
+                    },
+                    Thread.ofPlatform()::start);
             Member fourth = cluster.newJoiningMember();
             fourth.start();
             awaitDone(leader.node().addMember(fourth.address()));

@@ -225,13 +225,15 @@ public final class MemberBench implements Callable<Integer> {
         for (int run = 0; run < runs; run++) {
             SqlServer primary = fleet.primary();
             String ledger = workDir.resolve("ledger-of-run-" + run).toString();
-            CompletableFuture<JsonNode> clients = CompletableFuture.supplyAsync(() -> {
-                try {
-                    return runLoad(fleet, fleet.url(), RATE, 0, FAULT_RUN_SECONDS, Path.of(ledger));
-                } catch (IOException e) {
-                    throw new IllegalStateException("the service's clients", e);
-                }
-            });
+            CompletableFuture<JsonNode> clients = CompletableFuture.supplyAsync(
+                    () -> {
+                        try {
+                            return runLoad(fleet, fleet.url(), RATE, 0, FAULT_RUN_SECONDS, Path.of(ledger));
+                        } catch (IOException e) {
+                            throw new IllegalStateException("the service's clients", e);
+                        }
+                    },
+                    Thread.ofPlatform()::start);
             // Wait for the service's clients to start, so that the direct clients cover the same period.
             MemberFleet.awaitLedger(ledger, 1, clients);
             try (WriteWorkload direct = WriteWorkload.start(

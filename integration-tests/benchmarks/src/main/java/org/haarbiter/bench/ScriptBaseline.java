@@ -174,11 +174,12 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
 
     private void onExit(Node node) {
         if (!closed && node.server.name().equals(primary)) {
-            CompletableFuture.runAsync(() -> failOver(node)).exceptionally(problem -> {
-                failure = String.valueOf(problem.getMessage());
-                System.err.println("The script has failed: " + failure);
-                return null;
-            });
+            CompletableFuture.runAsync(() -> failOver(node), Thread.ofPlatform()::start)
+                    .exceptionally(problem -> {
+                        failure = String.valueOf(problem.getMessage());
+                        System.err.println("The script has failed: " + failure);
+                        return null;
+                    });
         }
     }
 

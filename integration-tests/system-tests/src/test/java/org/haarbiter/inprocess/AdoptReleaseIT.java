@@ -67,7 +67,8 @@ class AdoptReleaseIT {
         assertThat(hactl(0, "adopt", "--all", "--yes", "--no-switchover"))
                 .contains("the primary is a", "still needs a restart");
         CountDownLatch start = arbiter.server("a").preparer().delayStart();
-        CompletableFuture<String> adoption = CompletableFuture.supplyAsync(() -> hactl(0, "adopt", "orders", "--yes"));
+        CompletableFuture<String> adoption =
+                CompletableFuture.supplyAsync(() -> hactl(0, "adopt", "orders", "--yes"), Thread.ofPlatform()::start);
         awaitStopped("a");
         assertThat(arbiter.server("b").write("while the only replica restarts", 10))
                 .isTrue();
@@ -99,8 +100,8 @@ class AdoptReleaseIT {
         startGroup("a", "b", "c");
         CountDownLatch startB = arbiter.server("b").preparer().delayStart();
         CountDownLatch startC = arbiter.server("c").preparer().delayStart();
-        CompletableFuture<String> adoption =
-                CompletableFuture.supplyAsync(() -> hactl(ExitCode.INCOMPLETE, "adopt", "orders", "--yes"));
+        CompletableFuture<String> adoption = CompletableFuture.supplyAsync(
+                () -> hactl(ExitCode.INCOMPLETE, "adopt", "orders", "--yes"), Thread.ofPlatform()::start);
         awaitStopped("b");
         arbiter.stopAgent("b");
         arbiter.stopMaster(arbiter.awaitLeader());
@@ -108,7 +109,8 @@ class AdoptReleaseIT {
         arbiter.startAgent("b");
         awaitStopped("c");
 
-        CompletableFuture<String> release = CompletableFuture.supplyAsync(() -> hactl(0, "release", "orders", "--yes"));
+        CompletableFuture<String> release =
+                CompletableFuture.supplyAsync(() -> hactl(0, "release", "orders", "--yes"), Thread.ofPlatform()::start);
         assertThat(adoption.get()).contains("changed by another command");
         startC.countDown();
         assertThat(release.get()).contains("Cancel and undo the adoption", "released; the primary is a");

@@ -27,7 +27,7 @@ class RedisCacheTest {
             sentinel.setSoTimeout(60_000);
             RedisCache cache = stores.caches().values().iterator().next();
             Supplier<Throwable> audit = () -> catchThrowable(() -> cache.documents(List.of("1")));
-            CompletableFuture<Throwable> first = CompletableFuture.supplyAsync(audit);
+            CompletableFuture<Throwable> first = CompletableFuture.supplyAsync(audit, Thread.ofPlatform()::start);
             Socket connecting = sentinel.accept();
             try (connecting) {
                 assertThat(audit.get())

@@ -79,16 +79,18 @@ final class PublishLatency {
                         .mapToObj(i -> twoNames("g" + i, epoch))
                         .toList();
                 long started = System.nanoTime();
-                CompletableFuture<Long> visible = CompletableFuture.supplyAsync(() -> {
-                    DesiredRecords last = groups.getLast();
-                    for (HostPort server : List.of(servers.primary(), servers.secondary())) {
-                        DnsServers.await(
-                                "the last name",
-                                () -> DnsServers.txtValues(server, last.epochName())
-                                        .equals(List.of(Integer.toString(epoch))));
-                    }
-                    return System.nanoTime() - started;
-                });
+                CompletableFuture<Long> visible = CompletableFuture.supplyAsync(
+                        () -> {
+                            DesiredRecords last = groups.getLast();
+                            for (HostPort server : List.of(servers.primary(), servers.secondary())) {
+                                DnsServers.await(
+                                        "the last name",
+                                        () -> DnsServers.txtValues(server, last.epochName())
+                                                .equals(List.of(Integer.toString(epoch))));
+                            }
+                            return System.nanoTime() - started;
+                        },
+                        Thread.ofPlatform()::start);
                 List<PublishOutcome> outcomes = provider.publish(groups, BATCH_TIMEOUT);
                 long elapsedNanos = System.nanoTime() - started;
                 assertThat(outcomes).extracting(PublishOutcome::result).containsOnly(Result.PUBLISHED);

@@ -230,7 +230,8 @@ public final class MemberDemo implements Callable<Integer> {
         // Look up the master broker first: under load, the lookup would take as long as the load itself.
         ChildProcess broker = fault == Target.BROKER ? fleet.brokers().awaitMaster() : null;
         CompletableFuture<CommandOutput> load = CompletableFuture.supplyAsync(
-                () -> fleet.runLoad(fleet.url(), MemberFleet.RATE, 2, SECONDS, ledger, "-o", "json"));
+                () -> fleet.runLoad(fleet.url(), MemberFleet.RATE, 2, SECONDS, ledger, "-o", "json"),
+                Thread.ofPlatform()::start);
         String victim;
         CommandOutput loadOutput;
         if (fault == Target.ELASTICSEARCH) {

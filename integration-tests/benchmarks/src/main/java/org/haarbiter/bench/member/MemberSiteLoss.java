@@ -76,8 +76,8 @@ public final class MemberSiteLoss {
         SqlServer primary = fleet.primary();
         BindingProbe probe = new BindingProbe(north, TestCluster.GROUP);
         long remoteReadsBefore = remoteReads(north);
-        CompletableFuture<CommandOutput> load =
-                CompletableFuture.supplyAsync(() -> fleet.runLoad(north, LOAD_SECONDS, ledger));
+        CompletableFuture<CommandOutput> load = CompletableFuture.supplyAsync(
+                () -> fleet.runLoad(north, LOAD_SECONDS, ledger), Thread.ofPlatform()::start);
         MemberFleet.awaitLedger(ledger, 1, load);
         long faultMillis;
         long cutMillis;

@@ -142,8 +142,8 @@ abstract class MariadbContract extends SqlContract {
     @Test
     void cancelledCommitSucceedsWithoutAckAndIsReportedAfterRestarts() throws Exception {
         EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
-        CompletableFuture<Void> write =
-                CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (1)"));
+        CompletableFuture<Void> write = CompletableFuture.runAsync(
+                () -> execute(primary, "INSERT INTO app.writes VALUES (1)"), Thread.ofPlatform()::start);
         awaitWaitingSession(primary);
         primary.server.executeAsRoot("KILL QUERY " + query(primary, WAITING_SESSION_SQL));
         assertThat(write).succeedsWithin(EngineNode.TIMEOUT);
@@ -446,7 +446,8 @@ abstract class MariadbContract extends SqlContract {
     @Test
     void reportsStallOfWaitingAccountStatement() throws Exception {
         EngineNode<SqlServer> primary = startPrimaryWithoutReplica();
-        CompletableFuture<Void> statement = CompletableFuture.runAsync(() -> execute(primary, "CREATE USER report"));
+        CompletableFuture<Void> statement =
+                CompletableFuture.runAsync(() -> execute(primary, "CREATE USER report"), Thread.ofPlatform()::start);
 
         primary.await("a stall", obs -> obs.fullResponse() && obs.waitingMillis() > 1_000);
 
@@ -680,15 +681,18 @@ abstract class MariadbContract extends SqlContract {
         primary.probe();
         primary.server.executeAsRoot(
                 "SET sql_log_bin=0", "CREATE TABLE app.large (id INT PRIMARY KEY, data MEDIUMBLOB)");
-        CompletableFuture<Void> write = CompletableFuture.runAsync(() -> {
-            try (Connection client = Jdbc.connect(primary.server.url(TestAccount.APPLICATION));
-                    Statement statement = client.createStatement()) {
-                client.setNetworkTimeout(Runnable::run, (int) EngineNode.TIMEOUT.toMillis());
-                statement.execute("INSERT INTO app.large SELECT seq, REPEAT('x', 1000000) FROM app.seq_1_to_50");
-            } catch (SQLException e) {
-                throw new IllegalStateException(e);
-            }
-        });
+        CompletableFuture<Void> write = CompletableFuture.runAsync(
+                () -> {
+                    try (Connection client = Jdbc.connect(primary.server.url(TestAccount.APPLICATION));
+                            Statement statement = client.createStatement()) {
+                        client.setNetworkTimeout(Runnable::run, (int) EngineNode.TIMEOUT.toMillis());
+                        statement.execute(
+                                "INSERT INTO app.large SELECT seq, REPEAT('x', 1000000) FROM app.seq_1_to_50");
+                    } catch (SQLException e) {
+                        throw new IllegalStateException(e);
+                    }
+                },
+                Thread.ofPlatform()::start);
         // 50 MB take 4 s at 100 Mbit/s.
         long waitedMillis =
                 primary.await("a long wait", obs -> obs.waitingMillis() > 1_000).waitingMillis();
@@ -1031,8 +1035,8 @@ abstract class MariadbContract extends SqlContract {
                     "STOP SLAVE", "START SLAVE", "STOP SLAVE", "START SLAVE", "STOP SLAVE", "START SLAVE");
         }
         replica.server.executeAsRoot("STOP SLAVE");
-        CompletableFuture<Void> write =
-                CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (1)"));
+        CompletableFuture<Void> write = CompletableFuture.runAsync(
+                () -> execute(primary, "INSERT INTO app.writes VALUES (1)"), Thread.ofPlatform()::start);
         primary.await("a waiting commit", obs -> obs.waitingMillis() > 0);
         primary.await(
                 "the dump thread's exit",
@@ -1271,14 +1275,16 @@ abstract class MariadbContract extends SqlContract {
                 Statement statement = lockHolder.createStatement()) {
             statement.execute("LOCK TABLES app.writes READ");
             // The applier is blocked for a moment.
-            CompletableFuture<Void> unlocked = CompletableFuture.runAsync(() -> {
-                try {
-                    statement.execute("DO SLEEP(0.5)");
-                    statement.execute("UNLOCK TABLES");
-                } catch (SQLException e) {
-                    throw new IllegalStateException(e);
-                }
-            });
+            CompletableFuture<Void> unlocked = CompletableFuture.runAsync(
+                    () -> {
+                        try {
+                            statement.execute("DO SLEEP(0.5)");
+                            statement.execute("UNLOCK TABLES");
+                        } catch (SQLException e) {
+                            throw new IllegalStateException(e);
+                        }
+                    },
+                    Thread.ofPlatform()::start);
             replica.engine.follow(new FollowRequest(source.server.address(), true), EngineNode.TIMEOUT);
             assertThat(unlocked).succeedsWithin(EngineNode.TIMEOUT);
         }
@@ -1345,8 +1351,8 @@ abstract class MariadbContract extends SqlContract {
 
         busy.engine.seal(EngineNode.TIMEOUT);
         primary.await("no sync replica", obs -> obs.syncReplicas() == 0);
-        CompletableFuture<Void> unacknowledged =
-                CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (4)"));
+        CompletableFuture<Void> unacknowledged = CompletableFuture.runAsync(
+                () -> execute(primary, "INSERT INTO app.writes VALUES (4)"), Thread.ofPlatform()::start);
         awaitWaitingSession(primary);
         restart(primary);
         assertThat(unacknowledged).failsWithin(EngineNode.TIMEOUT);
@@ -1370,8 +1376,8 @@ abstract class MariadbContract extends SqlContract {
         consumer.engine.follow(new FollowRequest(primary.server.address(), false), EngineNode.TIMEOUT);
         primary.write(1);
         replica.engine.seal(EngineNode.TIMEOUT);
-        CompletableFuture<Void> unacknowledged =
-                CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (2)"));
+        CompletableFuture<Void> unacknowledged = CompletableFuture.runAsync(
+                () -> execute(primary, "INSERT INTO app.writes VALUES (2)"), Thread.ofPlatform()::start);
         consumer.await("the waiting commit", obs -> rows(consumer).contains(2L));
         consumer.engine.seal(EngineNode.TIMEOUT);
         primary.await("a probe of the primary", Observation::writable);

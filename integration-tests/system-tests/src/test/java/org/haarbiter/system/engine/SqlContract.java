@@ -355,8 +355,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
 
         replica.engine.limitAcksToConnection(EngineNode.TIMEOUT);
         primary.server.executeAsRoot("KILL " + connection);
-        CompletableFuture<Void> _ =
-                CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (2)"));
+        CompletableFuture<Void> _ = CompletableFuture.runAsync(
+                () -> execute(primary, "INSERT INTO app.writes VALUES (2)"), Thread.ofPlatform()::start);
         replica.await(
                 "its reconnect",
                 obs -> replica.server instanceof MysqlServer
@@ -461,8 +461,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             statement.execute("LOCK TABLES app.writes READ");
             primary.write(1);
             replica.engine.follow(new FollowRequest(primary.server.address(), false), EngineNode.TIMEOUT);
-            CompletableFuture<Void> _ =
-                    CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (2)"));
+            CompletableFuture<Void> _ = CompletableFuture.runAsync(
+                    () -> execute(primary, "INSERT INTO app.writes VALUES (2)"), Thread.ofPlatform()::start);
             primary.await("a commit without an ack", obs -> obs.waitingMillis() > 200 && obs.syncReplicas() == 0);
             replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
             // The replica has received the commit, and may not acknowledge it later. The next ack covers it.
@@ -560,8 +560,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                     .contains(network.host("frozen").address());
 
             network.cut(network.host("frozen"));
-            CompletableFuture<Void> _ =
-                    CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (2)"));
+            CompletableFuture<Void> _ = CompletableFuture.runAsync(
+                    () -> execute(primary, "INSERT INTO app.writes VALUES (2)"), Thread.ofPlatform()::start);
             long waitedMillis = primary.await("no sync replica", obs -> obs.syncReplicas() == 0)
                     .waitingMillis();
             Observation waiting = primary.await("a further wait", obs -> obs.waitingMillis() > waitedMillis + 200);
@@ -692,8 +692,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         executeWithoutBinlog(replica.server, "INSERT INTO app.writes VALUES (901)");
         // After this many replication restarts, MariaDB may need the agent's workaround, which runs only during probes.
         // The client's connection is then reset, so only the row shows the commit.
-        CompletableFuture<Void> write =
-                CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (901)"));
+        CompletableFuture<Void> write = CompletableFuture.runAsync(
+                () -> execute(primary, "INSERT INTO app.writes VALUES (901)"), Thread.ofPlatform()::start);
         primary.await("the commit", obs -> write.isDone() && rows(primary).contains(901L));
         assertThat(awaitBlocker(replica, ProblemCode.APPLIER_ERROR, "error 1062")
                         .toString())
@@ -1037,7 +1037,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 Statement statement = reportSession.createStatement()) {
             statement.execute("LOCK TABLES app.writes READ");
             primary.write(2);
-            CompletableFuture<Void> stopping = CompletableFuture.runAsync(() -> execute(replica, "STOP REPLICA"));
+            CompletableFuture<Void> stopping =
+                    CompletableFuture.runAsync(() -> execute(replica, "STOP REPLICA"), Thread.ofPlatform()::start);
             // The wait is not observable.
             LockSupport.parkNanos(500_000_000);
             primary.server.kill9();
@@ -1053,7 +1054,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 Statement statement = backup.createStatement()) {
             statement.execute("FLUSH TABLES WITH READ LOCK");
             replica.engine.promote(new PromoteRequest(3, "", 0), () -> true, EngineNode.TIMEOUT);
-            CompletableFuture<Void> write = CompletableFuture.runAsync(() -> writeWithRetries(replica, 3));
+            CompletableFuture<Void> write =
+                    CompletableFuture.runAsync(() -> writeWithRetries(replica, 3), Thread.ofPlatform()::start);
             replica.await("a write despite the backup", obs -> write.isDone());
         }
         assertThat(rows(replica)).contains(1L, 2L, 3L);
@@ -1123,7 +1125,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                     .ignoreExceptionsInstanceOf(EngineException.class)
                     .untilAsserted(() ->
                             replica.engine.follow(request, Duration.ofMillis(AgentLoop.Timing.MIN_COMMAND_MILLIS)));
-            assertThat(CompletableFuture.runAsync(() -> writeWithRetries(candidate, 3)))
+            assertThat(CompletableFuture.runAsync(() -> writeWithRetries(candidate, 3), Thread.ofPlatform()::start))
                     .succeedsWithin(EngineNode.TIMEOUT);
         }
         awaitRow(replica, 3);
@@ -2067,14 +2069,16 @@ abstract class SqlContract extends EngineContract<SqlServer> {
     static CompletableFuture<Void> executeAsync(EngineNode<SqlServer> node, String sql) {
         int timeoutMillis = (int) EngineNode.TIMEOUT.toMillis();
         String url = Jdbc.url(node.server.address(), TestAccount.APPLICATION, timeoutMillis, timeoutMillis);
-        return CompletableFuture.runAsync(() -> {
-            try (Connection session = Jdbc.connect(url);
-                    Statement statement = session.createStatement()) {
-                statement.execute(sql);
-            } catch (SQLException e) {
-                throw new IllegalStateException(e);
-            }
-        });
+        return CompletableFuture.runAsync(
+                () -> {
+                    try (Connection session = Jdbc.connect(url);
+                            Statement statement = session.createStatement()) {
+                        statement.execute(sql);
+                    } catch (SQLException e) {
+                        throw new IllegalStateException(e);
+                    }
+                },
+                Thread.ofPlatform()::start);
     }
 
     @Test

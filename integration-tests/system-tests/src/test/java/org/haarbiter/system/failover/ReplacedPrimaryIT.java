@@ -309,15 +309,17 @@ class ReplacedPrimaryIT {
 
     /** Completes with true if the statement succeeded, and closes the session. */
     private static CompletableFuture<Boolean> execute(Connection session, String sql) {
-        return CompletableFuture.supplyAsync(() -> {
-            try (session) {
-                session.createStatement().execute(sql);
-                return true;
-            } catch (SQLException e) {
-                System.out.println(sql + ": " + e.getMessage());
-                return false;
-            }
-        });
+        return CompletableFuture.supplyAsync(
+                () -> {
+                    try (session) {
+                        session.createStatement().execute(sql);
+                        return true;
+                    } catch (SQLException e) {
+                        System.out.println(sql + ": " + e.getMessage());
+                        return false;
+                    }
+                },
+                Thread.ofPlatform()::start);
     }
 
     private static void awaitRows(TestCluster cluster, String ids) {

@@ -42,8 +42,8 @@ class MemberIT {
                 workDir, TestClusterSpec.Layout.ONE_MACHINE, MemberFleet.Stores.ONE_CLUSTER, part -> {})) {
             String ledger = workDir.resolve("ledger").toString();
             ChildProcess broker = fleet.brokers().awaitMaster();
-            CompletableFuture<CommandOutput> load =
-                    CompletableFuture.supplyAsync(() -> fleet.runLoad(fleet.url(), RATE, 2, 25, ledger));
+            CompletableFuture<CommandOutput> load = CompletableFuture.supplyAsync(
+                    () -> fleet.runLoad(fleet.url(), RATE, 2, 25, ledger), Thread.ofPlatform()::start);
             MemberFleet.awaitLedger(ledger, REQUESTS_PER_FAULT, load);
             fleet.primary().kill9();
             MemberFleet.awaitLedger(ledger, 2 * REQUESTS_PER_FAULT, load);

@@ -54,14 +54,16 @@ class DbaToolsIT {
     /** A running program. A backup blocks on its output until {@link #finish} reads that. */
     private record Tool(Process process, Path log) {
         int finish() {
-            CompletableFuture<Process> exit = CompletableFuture.supplyAsync(() -> {
-                try {
-                    process.getInputStream().transferTo(OutputStream.nullOutputStream());
-                    return process.onExit().join();
-                } catch (IOException e) {
-                    throw new IllegalStateException(e);
-                }
-            });
+            CompletableFuture<Process> exit = CompletableFuture.supplyAsync(
+                    () -> {
+                        try {
+                            process.getInputStream().transferTo(OutputStream.nullOutputStream());
+                            return process.onExit().join();
+                        } catch (IOException e) {
+                            throw new IllegalStateException(e);
+                        }
+                    },
+                    Thread.ofPlatform()::start);
             assertThat(exit).as("the exit of the program that writes %s", log).succeedsWithin(TIMEOUT);
             return process.exitValue();
         }

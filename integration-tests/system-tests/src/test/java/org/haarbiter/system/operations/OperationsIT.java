@@ -328,7 +328,8 @@ class OperationsIT {
         hactlOk(cluster, "group", "set", GROUP, "--drills", "kill", REASON);
         assertThat(hactlOk(cluster, "drill", GROUP, REASON)).contains("without writes (write pause)", "drill passed");
         DatabaseServer victim = cluster.database(recover(cluster).primary());
-        CompletableFuture<Void> supervisor = CompletableFuture.runAsync(() -> supervise(victim));
+        CompletableFuture<Void> supervisor =
+                CompletableFuture.runAsync(() -> supervise(victim), Thread.ofPlatform()::start);
         assertThat(hactlOk(cluster, "drill", GROUP, "--kill", "--yes", REASON)).contains("lossless", "drill passed");
         supervisor.join();
         assertThat(hactlOk(cluster, "why", GROUP))
