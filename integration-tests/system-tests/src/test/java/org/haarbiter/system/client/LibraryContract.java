@@ -11,6 +11,7 @@ import jakarta.persistence.Id;
 import jakarta.persistence.Table;
 import java.io.File;
 import java.io.IOException;
+import java.lang.ref.Reference;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,6 +23,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -307,7 +310,11 @@ abstract class LibraryContract {
     private Writer hibernate() throws SQLException {
         var configuration = new org.hibernate.cfg.Configuration().addAnnotatedClass(Write.class);
         configuration.getProperties().put(JdbcSettings.JAKARTA_NON_JTA_DATASOURCE, wrapped(TestPool.HIKARI));
+        // Hibernate would log the URL, which has the password.
+        Logger urlLog = Logger.getLogger("org.hibernate.orm.connections.pooling");
+        urlLog.setLevel(Level.WARNING);
         SessionFactory sessions = RESOURCES.add(configuration.buildSessionFactory());
+        Reference.reachabilityFence(urlLog);
         return id -> sessions.inTransaction(session -> {
             Write write = new Write();
             write.id = id;
