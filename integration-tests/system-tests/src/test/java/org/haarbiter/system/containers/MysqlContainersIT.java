@@ -103,6 +103,8 @@ class MysqlContainersIT extends SidecarContract {
 
     private String get(String url) throws IOException {
         URLConnection connection = URI.create(url).toURL().openConnection();
+        // Only a browser is led from / to the console.
+        connection.setRequestProperty("Accept", "text/html, */*");
         if (connection instanceof HttpsURLConnection https) {
             https.setSSLSocketFactory(stack().sockets());
         }
