@@ -98,6 +98,8 @@ class JvmWarningsIT {
         List<String> command = List.of(
                 System.getProperty("java.home") + "/bin/java",
                 "-XX:TieredStopAtLevel=1",
+                // In the default format, ha-client's warning about a cluster without TLS looks like one of the JVM.
+                "-Djava.util.logging.SimpleFormatter.format=%3$s %4$s %5$s%n",
                 "-cp",
                 System.getProperty("java.class.path"),
                 ProductionClientMain.class.getName(),
