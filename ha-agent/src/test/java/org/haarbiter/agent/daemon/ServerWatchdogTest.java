@@ -103,6 +103,7 @@ class ServerWatchdogTest {
         watchdog.join();
     }
 
+    /** A running watchdog waits only 200 ms for the greeting, so start it afterwards if the test allows that. */
     private WatchdogConnection connect(String namespaces, AgentSettings used) throws IOException {
         Hello own = Hello.of(used);
         WatchdogConnection connection = WatchdogConnection.connect(WatchdogConnection.socket(settings));
@@ -126,17 +127,17 @@ class ServerWatchdogTest {
         assertThat(Objects.requireNonNull(Hello.parse(start + own.settings() + " " + own.build() + " other"))
                         .hasSettingsOf(own))
                 .isFalse();
-        watchdog.start();
         try (WatchdogConnection connection = WatchdogConnection.connect(WatchdogConnection.socket(settings))) {
             connection.send(start + own.settings() + " 99.0.0 other added");
+            watchdog.start();
             ping(connection);
         }
     }
 
     @Test
     void killsSilentAgentAndFences() throws Exception {
-        watchdog.start();
         try (WatchdogConnection connection = connect("", settings)) {
+            watchdog.start();
             ping(connection);
             fenceStarted.acquire();
             assertThat(agent.waitFor()).isEqualTo(128 + 9);
@@ -145,8 +146,8 @@ class ServerWatchdogTest {
 
     @Test
     void sparesSilentAgentWhoseServerNeedsNoFence() throws Exception {
-        watchdog.start();
         try (WatchdogConnection connection = connect("", settings)) {
+            watchdog.start();
             connection.send(WatchdogTimeout.STARTING.ping);
             assertThat(connection.readLine(WAIT_MILLIS)).isEqualTo(WatchdogConnection.PING);
             assertThat(connection.readLine(WatchdogConnection.timeoutMillis(settings.timing()) + 500))
@@ -157,8 +158,8 @@ class ServerWatchdogTest {
 
     @Test
     void nextAgentWaitsForFence() throws Exception {
-        watchdog.start();
         connect("", settings).close();
+        watchdog.start();
         fenceStarted.acquire();
 
         WatchdogClient next = new WatchdogClient(settings);
@@ -219,8 +220,8 @@ class ServerWatchdogTest {
 
     @Test
     void refusesAgentInOtherNamespace() throws Exception {
-        watchdog.start();
         try (WatchdogConnection connection = connect("-other", settings)) {
+            watchdog.start();
             assertThat(connection.readLine(WAIT_MILLIS)).contains("another pid or network namespace");
         }
     }
