@@ -9,11 +9,13 @@ import org.haarbiter.common.model.HostPort;
 
 /**
  * Allocates addresses for test servers. The ports are below the ephemeral range (32768 and up on Linux), so that no
- * outgoing connection takes one while its server is down. No port is returned twice in a process.
+ * outgoing connection takes one while its server is down. Each fork of Surefire has 1,000 ports of its own, because it
+ * cannot see which ones another fork has allocated but not yet bound. They are returned in rotation.
  */
 public final class FreeEndpoint {
-    private static final int FIRST_PORT = 21_000;
-    private static final int PORT_COUNT = 11_000;
+    private static final int PORT_COUNT = 1_000;
+    private static final int RANGES = 11;
+    private static final int FIRST_PORT = 21_000 + (Integer.getInteger("fork", 0) % RANGES) * PORT_COUNT;
     private static final AtomicInteger NEXT =
             new AtomicInteger(ThreadLocalRandom.current().nextInt(PORT_COUNT));
 
