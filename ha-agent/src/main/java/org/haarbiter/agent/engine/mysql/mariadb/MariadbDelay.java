@@ -9,10 +9,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Removes MASTER_DELAY from a MariaDB replica that an operator has chosen to promote. The delay can change only while
- * both replication threads are stopped. The server then discards its relay log, including acknowledged writes, unless
- * it is given a relay log position to resume from. From then on it uses file positions instead of GTIDs, until
- * {@link #switchToGtid}.
+ * Removes MASTER_DELAY from a MariaDB replica that is being promoted. The delay can change only while both replication
+ * threads are stopped. The server then discards its relay log, including acknowledged writes, unless it is given a
+ * relay log position to resume from. From then on it uses file positions instead of GTIDs, until {@link #switchToGtid}.
  */
 final class MariadbDelay {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbDelay.class);

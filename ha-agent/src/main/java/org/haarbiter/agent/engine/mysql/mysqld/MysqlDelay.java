@@ -13,9 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Removes SOURCE_DELAY from a MySQL replica that an operator has chosen to promote. If replication is reconfigured
- * while both threads are stopped, the server deletes its relay log, including acknowledged writes. The seal has stopped
- * the receiver thread, so it is run during the change, pointed at an address where nothing listens.
+ * Removes SOURCE_DELAY from a MySQL replica that is being promoted. If replication is reconfigured while both threads
+ * are stopped, the server deletes its relay log, including acknowledged writes. The seal has stopped the receiver
+ * thread, so it is run during the change, pointed at an address where nothing listens.
  */
 final class MysqlDelay {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlDelay.class);
