@@ -17,6 +17,7 @@ import org.haarbiter.common.api.ChangesView;
 import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.master.core.commands.ChangeCommands;
 import org.haarbiter.master.core.commands.CommandArguments;
+import org.haarbiter.master.core.endpoints.EndpointGroup;
 import org.haarbiter.master.core.state.Change;
 import org.haarbiter.master.core.state.ChangeEntries;
 import org.haarbiter.master.core.state.ChangeHistory;
@@ -116,40 +117,48 @@ public final class ChangeViewBuilder {
                 values.replaceAll((name, value) -> EnumLabels.kebab(value));
             }
             case Setting.Primary primary -> values.put("primary", primary.member());
-            case Setting.TrafficRule rule
-            when !rule.rule().equals(TrafficClass.REMOVED) ->
-                values.put("rule", rule.rule().describe());
-            case Setting.Records set
-            when !set.records().values().isEmpty() -> {
-                values.put("values", String.join(", ", set.records().values()));
-                values.put("ttl-seconds", Integer.toString(set.records().ttlSeconds()));
-            }
-            case Setting.Endpoints endpoints
-            when endpoints.group() != null -> {
-                flatten("", MAPPER.valueToTree(CommandArguments.toSpec(endpoints.group())), values);
-                // The file says "certificate: trusted", and has no value for "any status".
-                if ("true".equals(values.remove("check.verify-certificate"))) {
-                    values.put("check.certificate", "trusted");
+            case Setting.TrafficRule rule -> {
+                if (!rule.rule().equals(TrafficClass.REMOVED)) {
+                    values.put("rule", rule.rule().describe());
                 }
-                values.remove("check.expected-status", "0");
-                endpoints.group().endpoints().forEach((name, endpoint) -> {
-                    if (endpoint.state().override() != null) {
-                        values.put(
-                                "endpoints." + name + ".override",
-                                endpoint.state().override().mode().describe());
-                    }
-                });
             }
-            case Setting.EndpointOverride override
-            when override.mode() != null ->
-                values.put("override", override.mode().describe());
+            case Setting.Records set -> {
+                if (!set.records().values().isEmpty()) {
+                    values.put("values", String.join(", ", set.records().values()));
+                    values.put("ttl-seconds", Integer.toString(set.records().ttlSeconds()));
+                }
+            }
+            case Setting.Endpoints endpoints -> {
+                if (endpoints.group() != null) {
+                    addEndpoints(endpoints.group(), values);
+                }
+            }
+            case Setting.EndpointOverride override -> {
+                if (override.mode() != null) {
+                    values.put("override", override.mode().describe());
+                }
+            }
             case Setting.Shared shared -> values.putAll(shared.values());
             case Setting.Described described -> values.put(described.name(), described.text());
-            // A value that is absent or removed.
-            case Setting.TrafficRule _, Setting.Records _, Setting.Endpoints _, Setting.EndpointOverride _ -> {}
             case null -> {}
         }
         return values;
+    }
+
+    private static void addEndpoints(EndpointGroup group, Map<String, String> values) {
+        flatten("", MAPPER.valueToTree(CommandArguments.toSpec(group)), values);
+        // The file says "certificate: trusted", and has no value for "any status".
+        if ("true".equals(values.remove("check.verify-certificate"))) {
+            values.put("check.certificate", "trusted");
+        }
+        values.remove("check.expected-status", "0");
+        group.endpoints().forEach((name, endpoint) -> {
+            if (endpoint.state().override() != null) {
+                values.put(
+                        "endpoints." + name + ".override",
+                        endpoint.state().override().mode().describe());
+            }
+        });
     }
 
     private static void flatten(String name, JsonNode json, Map<String, String> values) {
