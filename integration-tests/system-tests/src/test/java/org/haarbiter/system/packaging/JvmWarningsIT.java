@@ -6,15 +6,14 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.haarbiter.system.SharedResources;
-import org.haarbiter.testkit.Checkout;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.CommandOutput;
+import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.hosts.ProductionClientMain;
@@ -81,10 +80,7 @@ class JvmWarningsIT {
     }
 
     private static void hactl(TestCluster cluster, String... arguments) throws IOException, InterruptedException {
-        List<String> command =
-                new ArrayList<>(List.of("env", "HA_MASTERS=" + cluster.api().addresses(), Checkout.launcher("hactl")));
-        command.addAll(List.of(arguments));
-        CommandOutput output = CommandOutput.run(new ProcessBuilder(command));
+        CommandOutput output = HactlRunner.capture(cluster, arguments);
         assertThat(output.exitCode()).as(output.combined()).isZero();
         assertThat(output.combined()).contains(TestCluster.GROUP).doesNotContainPattern(JVM_WARNING);
     }
