@@ -703,5 +703,6 @@ done
 for what in "$@"; do
   "install_${what//-/_}"
 done
-install_tools
+# The documentation site needs only Node.js, and none of the testkit's tools.
+[ "$*" = node ] || install_tools
 say "ready: $*"
