@@ -2,6 +2,7 @@ package org.haarbiter.master.daemon;
 
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -78,9 +79,9 @@ record MasterHost(@Nullable Path directory) {
     /** Throws for a link: the service user may own the parent, and replace a new directory with one. */
     static void setPermissions(Path path, String permissions) throws IOException {
         // In Java 25.0.3, the view from Files.getFileAttributeView follows the link despite NOFOLLOW_LINKS.
-        try (SecureDirectoryStream<Path> parent =
-                (SecureDirectoryStream<Path>) Files.newDirectoryStream(path.resolveSibling(""))) {
-            parent.getFileAttributeView(path.getFileName(), PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS)
+        try (DirectoryStream<Path> parent = Files.newDirectoryStream(path.resolveSibling(""))) {
+            ((SecureDirectoryStream<Path>) parent)
+                    .getFileAttributeView(path.getFileName(), PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS)
                     .setPermissions(PosixFilePermissions.fromString(permissions));
         }
     }
