@@ -50,6 +50,8 @@ maven_package() {
   (cd "$home" && mvn -B -ntp -Dstyle.color=never -DskipTests "$@" package) </dev/null 2>&1 | tee "$log" | while IFS= read -r line; do
     [[ ! $line =~ Building\ jar:\ .*/([a-z-]+)-[0-9][^/]*[0-9]\.jar$ ]] || echo "    built ${BASH_REMATCH[1]} ($SECONDS s)"
   done || {
+    # A compiler warning fails the build, but Maven's summary does not repeat it.
+    grep --text -m 20 '^\[WARNING\] .*\.java:' "$log" >&2 || true
     grep --text -m 1 -A 40 'BUILD FAILURE' "$log" >&2 || tail -n 40 "$log" >&2
     die "the build failed; its full output is in $log"
   }
