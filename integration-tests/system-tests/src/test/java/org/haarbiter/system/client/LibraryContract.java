@@ -11,7 +11,6 @@ import jakarta.persistence.Id;
 import jakarta.persistence.Table;
 import java.io.File;
 import java.io.IOException;
-import java.lang.ref.Reference;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -79,6 +78,9 @@ import org.springframework.transaction.support.TransactionTemplate;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @SuppressWarnings("NullAway.Init") // JUnit sets the fields up.
 abstract class LibraryContract {
+    /** A field, because a logger that is collected loses its level. */
+    private static final Logger HIBERNATE_POOL_LOG = Logger.getLogger("org.hibernate.orm.connections.pooling");
+
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
     private static final Path TESTS = Checkout.root().resolve("integration-tests/system-tests/src/test");
 
@@ -311,10 +313,8 @@ abstract class LibraryContract {
         var configuration = new org.hibernate.cfg.Configuration().addAnnotatedClass(Write.class);
         configuration.getProperties().put(JdbcSettings.JAKARTA_NON_JTA_DATASOURCE, wrapped(TestPool.HIKARI));
         // Hibernate would log the URL, which has the password.
-        Logger urlLog = Logger.getLogger("org.hibernate.orm.connections.pooling");
-        urlLog.setLevel(Level.WARNING);
+        HIBERNATE_POOL_LOG.setLevel(Level.WARNING);
         SessionFactory sessions = RESOURCES.add(configuration.buildSessionFactory());
-        Reference.reachabilityFence(urlLog);
         return id -> sessions.inTransaction(session -> {
             Write write = new Write();
             write.id = id;
