@@ -46,7 +46,7 @@ class ObservationIT {
     private static final Pattern SQL_READ =
             Pattern.compile("(?i)\\s*(/\\*.*?\\*/)?\\s*(SELECT|SHOW|SET (SESSION|NAMES)) .*|DO 0");
     private static final Pattern REDIS_READ =
-            Pattern.compile("(?i)(auth|ping|info|config get|client (id|list)|acl (list|dryrun))\\b.*");
+            Pattern.compile("(?i)(auth|ping|info|role|config get|client (id|list)|acl (list|dryrun))\\b.*");
 
     /** How the agent finds denied and renamed commands. The server rejects the arguments, and no client has ID 0. */
     private static final Set<String> REDIS_PERMISSION_PROBES = Set.of(
