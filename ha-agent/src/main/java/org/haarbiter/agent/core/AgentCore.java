@@ -829,9 +829,11 @@ public final class AgentCore {
         if (server != null && server.node() != null) {
             fencing.onNodeReached(nowNanos);
         }
-        return server == null || (server.isStandby() && server.state().acceptsCommands())
-                ? null
-                : reconciler.nextStep(server, probes.fullResponseNanos(), goal, nowNanos);
+        if (server != null && server.isStandby() && server.state().acceptsCommands()) {
+            reconciler.onStandby();
+            return null;
+        }
+        return server == null ? null : reconciler.nextStep(server, probes.fullResponseNanos(), goal, nowNanos);
     }
 
     /**

@@ -75,6 +75,7 @@ final class Reconciler {
      */
     private boolean movedDuringStep;
 
+    /** The latest follow step; null unless it has succeeded, because a failed one may have done only part. */
     private @Nullable Step lastFollow;
 
     /** True if the latest follow step turned the acks off, and has succeeded. */
@@ -243,7 +244,7 @@ final class Reconciler {
         return runningStep instanceof Step.SetRequiredAcks;
     }
 
-    /** Why the last step failed; null if it did not. */
+    /** Why the last step failed; null if it did not, or is no longer needed. */
     @Nullable
     Problem failure() {
         Problem other = eviction.failure() != null ? eviction.failure() : errantAcceptance.failure();
@@ -368,6 +369,11 @@ final class Reconciler {
         state = EnforcementState.initial(false);
     }
 
+    /** Records that the steps are left to the agent of another node, so that this agent retries none. */
+    void onStandby() {
+        failure = null;
+    }
+
     /** Processes a goal change. A failure under the previous goal does not apply to the new one. */
     void onGoalChanged(Goal goal) {
         retryNanos = Long.MIN_VALUE;
@@ -418,10 +424,6 @@ final class Reconciler {
             fencing = true;
             return fence;
         }
-        if (lastStep instanceof Step.Fence && goal != null && lease.allows(goal.epoch(), nowNanos)) {
-            // A fence that has failed is not retried under a lease, so no later step may clear its failure.
-            failure = null;
-        }
         if (goal == null || !server.state().acceptsCommands() || !heartbeats.isGoalForCurrentProcess()) {
             return null;
         }
@@ -433,6 +435,7 @@ final class Reconciler {
             externalStops.update(server.instance(), goal.epoch());
         }
         Step step = desiredStep(server, fullResponseNanos, goal, nowNanos);
+        clearObsoleteFailure(step, goal);
         if (step instanceof Step.Seal && awaitsSelection(server, goal, nowNanos)) {
             return null;
         }
@@ -478,6 +481,7 @@ final class Reconciler {
         }
         externalStops.onFollowStarted(
                 kept, !sameSource || request.reconnect() || request.sendsAcks() != server.sendsAcks());
+        lastFollow = null;
         followsWithoutAcks = false;
         movedDuringStep = false;
     }
@@ -504,6 +508,7 @@ final class Reconciler {
                         : null;
             case OBSERVE, PRIMARY, REPLICA, FENCED, DRAINED, REBUILT -> null;
         };
+        clearObsoleteFailure(step, goal);
         if (step == null || isBackingOff(step, nowNanos)) {
             return null;
         }
@@ -523,6 +528,16 @@ final class Reconciler {
     /** See {@link AgentCore#handoverLeaseEndNanos}. */
     long handoverLeaseEndNanos(Observation server, @Nullable Goal goal) {
         return fencingPolicy.handoverLeaseEndNanos(server, goal, state);
+    }
+
+    /**
+     * Clears the failure of a step that the goal no longer needs, such as one that timed out but took effect. No retry
+     * would clear it. A rebuild's failure stays, because the leader reads it to end the attempt.
+     */
+    private void clearObsoleteFailure(@Nullable Step desired, Goal goal) {
+        if (desired == null && goal.role() != TargetRole.REBUILT) {
+            failure = null;
+        }
     }
 
     private boolean isBackingOff(Step step, long nowNanos) {
@@ -577,8 +592,6 @@ final class Reconciler {
                 && lastFollow instanceof Step.Follow before
                 && before.request().source().equals(source)
                 && before.request().sendsAcks() == replica.sendsAcks()
-                // After a failed step, only another one lets the agent report that the acks are off.
-                && (replica.sendsAcks() || followsWithoutAcks)
                 && sameSource
                 && (server.receiving() || kept.hasReceiver())
                 && kept == server.stoppedThreads()
@@ -736,9 +749,10 @@ final class Reconciler {
             if (server.writable()
                     && primary.position().isEmpty()
                     && (keptAcks == goal.requiredAcks() || primary.driftPending())) {
-                // A new agent on a writable primary, or the same primary in a new epoch: no promotion is needed.
+                // A new agent on a writable primary, or the same primary in a new epoch: no promotion is needed. But
+                // one that has failed after it enabled writes has left the rest of its work to FinishPromotion.
+                state = state.afterPromotionFinished(state.enablingWrites() ? 0 : goal.epoch());
                 onWritesEnabled(goal.epoch(), keptAcks, nowNanos);
-                state = state.afterPromotionFinished(goal.epoch());
                 return null;
             }
             // A Redis position keeps only two histories. After two fences it no longer shows that it had the target.

@@ -11,6 +11,7 @@ import java.util.TreeSet;
 import java.util.function.Supplier;
 import org.haarbiter.common.model.DataLoss;
 import org.haarbiter.common.model.Leases;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Proof;
 import org.haarbiter.common.model.goal.Goal;
 import org.haarbiter.common.model.goal.RoleGoal;
@@ -1232,6 +1233,13 @@ final class InvariantChecker {
                     && !server.brokenApplier
                     && !group.dns().serving().healthy().contains(server.name)) {
                 return "the read records omit " + server.name + ", although it replicates";
+            }
+            MemberReport report = simGroup.agent(server.name).report();
+            if (replicating
+                    && report != null
+                    && report.problems().stream()
+                            .anyMatch(problem -> problem.code() == ProblemCode.AGENT_COMMAND_FAILED)) {
+                return "the agent of " + server.name + " still reports a failed command";
             }
         }
         String misplaced = misplacedAcks(group, simGroup);

@@ -1453,8 +1453,18 @@ final class MutantCatalog {
             scenarioMutant(
                     "a replica whose step has failed never reports that its acks are off",
                     agent("Reconciler"),
-                    "&& (replica.sendsAcks() || followsWithoutAcks)",
-                    ""),
+                    "lastFollow = null; followsWithoutAcks = false;",
+                    "followsWithoutAcks = false;"),
+            scenarioMutant(
+                    "a promotion that fails after it has enabled writes is never completed",
+                    agent("Reconciler"),
+                    "state.enablingWrites() ? 0 : goal.epoch()",
+                    "goal.epoch()"),
+            scenarioMutant(
+                    "a failure is reported although its step is no longer needed",
+                    agent("Reconciler"),
+                    "desired == null && goal.role() != TargetRole.REBUILT",
+                    "false"),
             scenarioMutant(
                     "a MariaDB commit counts as completed although it waits",
                     master("observed/HighWaterMarks"),
