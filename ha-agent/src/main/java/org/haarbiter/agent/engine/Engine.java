@@ -185,7 +185,8 @@ public interface Engine extends AutoCloseable {
     default void serveReplicas(Duration timeout) throws EngineException {}
 
     /**
-     * Applies everything up to {@code request.targetPosition()}, then enables writes.
+     * Applies everything up to {@code request.targetPosition()}, then enables writes. A call that has failed may be
+     * repeated, even if the server has become writable.
      *
      * @param leaseValid checked immediately before writes are enabled; if false, they stay disabled and this method
      *     throws
@@ -208,6 +209,7 @@ public interface Engine extends AutoCloseable {
 
     /**
      * Performs the work deferred until after writes are enabled, such as removing the old source and enabling events.
+     * It also completes a {@link #promote} that has thrown after it enabled writes.
      */
     void finishPromotion(Duration timeout) throws EngineException;
 

@@ -458,6 +458,9 @@ final class ElasticsearchOperations {
 
     /** Removes the stored difference from a cluster that an operator has promoted despite it. */
     void finishPromotion(long deadline) throws EngineException {
+        // A promotion whose last request has timed out has not done this.
+        housekeeper.stopComparison();
+        probe.setSource(null, true);
         ElasticsearchClusterState state = probe.cluster();
         if (state != null && !state.mismatch().isEmpty()) {
             try {

@@ -428,9 +428,12 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
             try {
                 drainedInstance = "";
                 observer.beforePromotion(request.requiredAcks());
-                enableWrites(request, leaseValid, timeout);
+                // Both act only on a writable server, which even a call that times out may leave.
                 externalChannel.resume();
                 stallResolver.onPromoted();
+                enableWrites(request, leaseValid, timeout);
+                // Again, because a fence may have run meanwhile.
+                externalChannel.resume();
                 stallResolver.onRequiredAcksSet();
                 housekeeper.scheduleChannelRestart();
             } finally {
