@@ -286,7 +286,9 @@ public final class SqlObserver implements AutoCloseable {
         if (probe.writable() && !hasSource()) {
             unmanagedChannels.current().forEach(channel -> problems.add(UnmanagedChannels.leftBehindProblem(channel)));
         }
-        if (status != null && status.receiverErrno() != 0) {
+        if (status != null
+                && status.receiverErrno() != 0
+                && !ReplicaStatus.PLACEHOLDER_SOURCE.equals(status.source())) {
             // Strip the attempt counter, which would change the message every second.
             problems.add(Problem.warning(
                     ProblemCode.REPLICATION_ERROR,

@@ -61,6 +61,7 @@ import org.haarbiter.agent.engine.mysql.client.SqlAccounts;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.mariadb.MariadbEngine;
 import org.haarbiter.agent.engine.mysql.mysqld.MysqlEngine;
+import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -898,6 +899,9 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             lockForBackup(backup);
             replica.engine.promote(new PromoteRequest(2, sealed.received(), 0), () -> true, EngineNode.TIMEOUT);
             assertThat(rows(replica)).contains(1L, 2L, 3L, 4L, 5L);
+            assertThat(replica.probe().problems())
+                    .map(Problem::message)
+                    .noneMatch(message -> message.contains(ReplicaStatus.PLACEHOLDER_SOURCE + " "));
             unfinished = catchThrowable(() -> replica.engine.finishPromotion(EngineNode.TIMEOUT));
         }
         // Like an agent, repeat the step only if it has failed.

@@ -22,7 +22,8 @@ final class MysqlDelay {
 
     private static final String DELAY_SQL =
             "SELECT DESIRED_DELAY FROM performance_schema.replication_applier_configuration" + " WHERE CHANNEL_NAME=''";
-    private static final String DUMMY_SOURCE_SQL = "CHANGE REPLICATION SOURCE TO SOURCE_HOST='127.0.0.1', SOURCE_PORT=1"
+    private static final String PLACEHOLDER_SOURCE_SQL = "CHANGE REPLICATION SOURCE TO SOURCE_HOST='"
+            + ReplicaStatus.PLACEHOLDER_SOURCE.host() + "', SOURCE_PORT=" + ReplicaStatus.PLACEHOLDER_SOURCE.port()
             + DEFAULT_CHANNEL + ";START REPLICA IO_THREAD" + DEFAULT_CHANNEL;
     private static final String REMOVE_DELAY_SQL = "CHANGE REPLICATION SOURCE TO SOURCE_DELAY=0" + DEFAULT_CHANNEL
             + ";START REPLICA SQL_THREAD" + DEFAULT_CHANNEL;
@@ -49,7 +50,7 @@ final class MysqlDelay {
         boolean receiverStopped = status.receiver() == ReplicaStatus.ReceiverState.STOPPED;
         if (receiverStopped) {
             String startApplierSql = status.applierRunning() ? "" : "START REPLICA SQL_THREAD" + DEFAULT_CHANNEL + ";";
-            commands.run(operation, startApplierSql + DUMMY_SOURCE_SQL, deadline);
+            commands.run(operation, startApplierSql + PLACEHOLDER_SOURCE_SQL, deadline);
         }
         applier.stopEvictingReaders(operation, deadline);
         // The start has no effect, unless the receiver has stopped meanwhile.

@@ -33,6 +33,9 @@ public record ReplicaStatus(
         String eventMarker,
         SemiSyncState semiSync,
         Connections connections) {
+    /** An address where nothing listens. The agent points a receiver at it that must run, but receive nothing. */
+    public static final HostPort PLACEHOLDER_SOURCE = new HostPort("127.0.0.1", 1);
+
     /**
      * The server's semi-sync state, as a replica and as a source.
      *
