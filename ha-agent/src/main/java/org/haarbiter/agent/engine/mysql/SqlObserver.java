@@ -568,6 +568,12 @@ public final class SqlObserver implements AutoCloseable {
                 && kind.parse(observation.applied()).covers(kind.parse(target));
     }
 
+    /** True if the newest probe found the server writable. */
+    public boolean isWritable() {
+        Observation observation = monitor.last();
+        return observation != null && observation.writable();
+    }
+
     /** The newest replication state; null before the first probe. */
     public @Nullable ReplicaStatus lastReplication() {
         return lastStatus;

@@ -616,6 +616,23 @@ abstract class EngineContract<S extends DatabaseServer> {
         verifyPromotionAfterFence(nodes.get(0), nodes.get(1));
     }
 
+    /** The agent repeats a promotion that has timed out, and clients may be committing by then. */
+    @Test
+    void repeatedPromotionDoesNotWaitForCommits() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<S> primary = nodes.get(0);
+        EngineNode<S> replica = nodes.get(1);
+        String target = primary.probe().applied();
+        try (ConcurrentWriters<S> writers = new ConcurrentWriters<>(primary, 8, 1).awaitAcknowledged(100)) {
+            blockCommits(writers, primary, replica);
+            primary.engine.promote(new PromoteRequest(1, target, requiredAcks()), () -> true, EngineNode.TIMEOUT);
+            replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+            awaitReplicating(replica, primary);
+        }
+        primary.write(2_000_000);
+        awaitRow(replica, 2_000_000);
+    }
+
     /** The lease can expire before the promotion is finished, while the old source is still configured. */
     @Test
     void newPrimaryFencedWithWaitingCommitsCanBePromotedAgain() throws Exception {

@@ -70,8 +70,10 @@ final class MariadbPromoter {
         ReplicaStatus status = observer.lastReplication();
         waitingCommits.onPromoted();
         serverIds.prepareWrites(commands, local.process().instance(), request.writerId(), deadline);
-        // A rotation would queue behind the waiting commits.
-        boolean keepsLog = commitsWait || (status != null && status.hasEnoughSyncReplicas(request.requiredAcks()));
+        // A rotation would queue behind the waiting commits. Clients may have some if an earlier call enabled writes.
+        boolean keepsLog = commitsWait
+                || observer.isWritable()
+                || (status != null && status.hasEnoughSyncReplicas(request.requiredAcks()));
         if (!keepsLog || !observer.hasApplied(request.targetPosition())) {
             Positions positions = commands.run(
                     "rotating the binary log",
