@@ -237,6 +237,11 @@ public final class Demo implements Callable<Integer> {
                 application.awaitCommits(1, START_TIMEOUT);
                 applicationResult = summarize(application, startNanos, cluster.server(result.to()));
             }
+        } catch (IllegalStateException e) {
+            // The client knows only that its wait has timed out, and not that the switch was aborted or is blocked.
+            log("the latest switch, as the arbiter logged it:");
+            hactl(cluster, "log", TestCluster.GROUP, "--limit", "1");
+            throw e;
         }
         if (verbose) {
             printDetails(cluster, result);
