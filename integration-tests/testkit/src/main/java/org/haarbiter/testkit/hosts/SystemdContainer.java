@@ -49,6 +49,7 @@ public final class SystemdContainer implements AutoCloseable {
     private final List<String> command;
     private volatile Process container;
     private volatile long initPid;
+    private boolean closed;
 
     /** Boots {@link #THIS_MACHINE}. */
     public SystemdContainer(Path workDir, String... options) throws IOException, InterruptedException {
@@ -97,6 +98,7 @@ public final class SystemdContainer implements AutoCloseable {
             release();
             throw e;
         }
+        Runtime.getRuntime().addShutdownHook(new Thread(this::close, "close-" + machine));
         try {
             this.initPid = awaitInit();
             awaitBooted();
@@ -329,9 +331,13 @@ public final class SystemdContainer implements AutoCloseable {
         return root.resolve(path);
     }
 
-    /** Kills everything in the container and discards its changes. */
+    /** Kills everything in the container and discards its changes. Idempotent; also runs when the JVM exits. */
     @Override
-    public void close() {
+    public synchronized void close() {
+        if (closed) {
+            return;
+        }
+        closed = true;
         container.descendants().forEach(ProcessHandle::destroyForcibly);
         container.destroyForcibly();
         try {
