@@ -4,10 +4,10 @@ package org.haarbiter.common.ratelimit;
  * Limits the requests per address or certificate identity to a burst and a sustained rate per second. Tracks a bounded
  * number of senders and evicts the least recently active. Thread-safe.
  *
- * <p>Bucket4j and Caffeine are not used, because every agent runs this code beside a database and may use 80 MB in
- * total. With the agent's JVM flags on JDK 17, a test program with Bucket4j 8.14 buckets in a Caffeine 3.2 cache loaded
- * 140 more classes than with this class. It needed 2.6 MB more resident memory with a CDS archive (10 GB for 4,000
- * agents), and 4.2 MB more without one.
+ * <p>Bucket4j and Caffeine are not used, because every agent runs this code beside a database, which needs the memory.
+ * With the agent's JVM flags on JDK 17, a test program with Bucket4j 8.14 buckets in a Caffeine 3.2 cache loaded 140
+ * more classes than with this class. It needed 2.6 MB more resident memory with a CDS archive (10 GB for 4,000 agents),
+ * and 4.2 MB more without one.
  */
 public final class RateLimiter {
     private static final int MAX_SENDERS = 10_000;

@@ -92,7 +92,7 @@ public final class ChangeCommands {
             case Setting.EndpointOverride old
             when change.after() instanceof Setting.EndpointOverride current ->
                 restoreOverride(old, current.mode() == CheckedEndpoint.OverrideMode.DRAINED, actor, reason);
-            // The change has no earlier value, or no later one of the same kind to compare it with.
+            // The change has no later value of the same kind to compare the earlier one with.
             case Setting.GroupPolicy _, Setting.Shared _, Setting.EndpointOverride _, Setting.Described _ -> null;
             case null -> null;
         };
