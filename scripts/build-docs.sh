@@ -26,7 +26,7 @@ case ${1:-} in
   *) die "unknown option '$1' (expected --check, --serve, --help or no option)" ;;
 esac
 
-"$home/scripts/install-servers.sh" node >/dev/null
+need_node
 
 source=$home/scripts/docs-site
 work=$home/target/docs-build

@@ -29,8 +29,8 @@
 #   public images go into .../images.
 # - debian-hosts is a Debian 13 in .../hosts, which boots under systemd-nspawn.
 set -euo pipefail
+. "$(dirname "${BASH_SOURCE[0]}")/prepare.sh"
 
-home=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 servers_dir=${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}
 keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 path_with_sbin=$PATH:/usr/local/sbin:/usr/sbin:/sbin
@@ -531,20 +531,12 @@ install_ansible() {
   /usr/bin/python3 -c 'import apt' 2>/dev/null || apt_install python3-apt
 }
 
-# For ioredis and the documentation site. Debian's is too old.
-install_node() {
-  local version
-  version=$(node --version 2>/dev/null) || true
-  { at_least "${version#v}" 26 && on_path npm >/dev/null; } ||
-    fail "Node.js must be version 26 or newer, with npm, got ${version:-none}. Install it from nodejs.org, then run this script again."
-}
-
 install_clients() {
   local source=$home/integration-tests/system-tests/src/test/clients target=$servers_dir/clients
   /usr/bin/python3 -c 'import redis.sentinel' 2>/dev/null || apt_install python3-redis
   /usr/bin/python3 -c 'import pymysql' 2>/dev/null || apt_install python3-pymysql
   /usr/bin/python3 -c 'import aiosmtpd' 2>/dev/null || apt_install python3-aiosmtpd
-  install_node
+  need_node
   if cmp -s "$source/package-lock.json" "$target/installed.json"; then
     say "clients: $target"
     return
@@ -683,7 +675,7 @@ install_tools() {
 }
 
 by_default=(mysql mysql-8 mariadb mariadb-newest postgresql redis redis-newest elasticsearch opensearch java-11 rocketmq middleware
-  dba-tools bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd ansible clients node rumur cc sysbench shellcheck)
+  dba-tools bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd ansible clients rumur cc sysbench shellcheck)
 on_request=(containers fresh-machines debian-hosts faketime mha)
 
 if [ "${1:-}" = -h ] || [ "${1:-}" = --help ]; then
@@ -703,6 +695,5 @@ done
 for what in "$@"; do
   "install_${what//-/_}"
 done
-# The documentation site needs only Node.js, and none of the testkit's tools.
-[ "$*" = node ] || install_tools
+install_tools
 say "ready: $*"

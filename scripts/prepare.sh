@@ -18,6 +18,14 @@ need_build_tools() {
     die "mvn must be version 3.10 or newer, got ${version:-none}: install it from maven.apache.org, and add its directory bin to PATH"
 }
 
+# need_node: requires Node.js 26 or newer, with npm.
+need_node() {
+  local version
+  version=$(node --version 2>/dev/null | sed -n 's/^v\([0-9]*\).*/\1/p') || true
+  { [ "${version:-0}" -ge 26 ] && command -v npm >/dev/null; } ||
+    die "node must be version 26 or newer, with npm, got ${version:-none}: install it from nodejs.org, and add its directory bin to PATH"
+}
+
 # take_flush_option DEFAULT ARGUMENT...: exports the value of --flush-millis for the testkit's FlushDelay, and sets the
 # array other_arguments. Exits with 2 if the value is invalid.
 take_flush_option() {
