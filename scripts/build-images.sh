@@ -33,7 +33,7 @@ install -D -m 644 -t "$context" "$home/LICENSE" "$home"/scripts/images/*
 logged() {
   say "building $1"
   "${@:2}" >"$log" 2>&1 || {
-    tail -n 20 "$log" >&2
+    print_build_failure "$log"
     die "cannot build $1; the full output is in $log"
   }
 }

@@ -48,6 +48,13 @@ lock_build() {
   flock --nonblock 9 || die "another script is building or testing $home: wait for it, or use a second checkout"
 }
 
+# print_build_failure LOG: prints the lines that explain why Maven has failed, or else the end of the log.
+print_build_failure() {
+  # A compiler warning fails the build, but Maven's summary does not repeat it.
+  grep --text -m 20 '^\[WARNING\] .*\.java:' "$1" || true
+  grep --text -m 1 -A 40 'BUILD FAILURE' "$1" || tail -n 40 "$1"
+} >&2
+
 # maven_package LOG OPTION...: runs Maven up to the phase package without the tests, and prints a line for each module.
 maven_package() {
   local log=$1 line
@@ -58,9 +65,7 @@ maven_package() {
   (cd "$home" && mvn -B -ntp -Dstyle.color=never -DskipTests "$@" package) </dev/null 2>&1 | tee "$log" | while IFS= read -r line; do
     [[ ! $line =~ Building\ jar:\ .*/([a-z-]+)-[0-9][^/]*[0-9]\.jar$ ]] || echo "    built ${BASH_REMATCH[1]} ($SECONDS s)"
   done || {
-    # A compiler warning fails the build, but Maven's summary does not repeat it.
-    grep --text -m 20 '^\[WARNING\] .*\.java:' "$log" >&2 || true
-    grep --text -m 1 -A 40 'BUILD FAILURE' "$log" >&2 || tail -n 40 "$log" >&2
+    print_build_failure "$log"
     die "the build failed; its full output is in $log"
   }
 }

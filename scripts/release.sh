@@ -70,7 +70,7 @@ build_release() (
   git -c tar.umask=022 archive "$commit" | tar -x -C "$source"
   cd "$source"
   mvn -B -ntp -Ppackages -DskipTests -pl ha-master,ha-agent,ha-cli,ha-client,member-workload -am package </dev/null >"$log" 2>&1 || {
-    tail -n 40 "$log" >&2
+    print_build_failure "$log"
     die "the build failed; its full output is in $log"
   }
   cp ./*/target/ha-arbiter-*.{deb,rpm,tar.gz,cdx.json} ha-client/target/ha-client-*.{jar,pom} "$work/$1"

@@ -156,7 +156,7 @@ run_job() {
   {
     # Maven continues after a failed test, and the report decides the exit code.
     if ! maven_tests "$job" --fail-at-end -Dmaven.test.failure.ignore=true "${arguments[@]}" 2>&1 9>&- | tee "$directory/maven.log" | progress "$job"; then
-      grep --text -m 1 -A 40 'BUILD FAILURE' "$directory/maven.log" || tail -n 40 "$directory/maven.log"
+      print_build_failure "$directory/maven.log"
       echo "Maven failed, so some tests may not have run: see $directory/maven.log." >&3
     fi
     [ "$job" != unit ] || scripts/build-docs.sh >"$directory/docs.log" 2>&1 ||
