@@ -110,7 +110,7 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
         SemiSyncDriftDetector driftDetector = new SemiSyncDriftDetector();
         this.stallResolver = new StallResolver(local, writeResolver, driftDetector);
         this.unmanagedChannels = new UnmanagedChannels(channelDialect, settings);
-        this.externalChannel = new ExternalChannel(channelDialect, settings);
+        this.externalChannel = new ExternalChannel(dialect, channelDialect, settings);
         this.rebuilds = new RebuildCoordinator(local, commands, unmanagedChannels);
         this.sourceChecker = new SourceChecker(local);
         SecondaryDiskMonitor diskMonitor = new SecondaryDiskMonitor(
@@ -428,15 +428,13 @@ public abstract class SqlEngine implements Engine, ConfigChecker.EngineChecks, S
             try {
                 drainedInstance = "";
                 observer.beforePromotion(request.requiredAcks());
-                // Both act only on a writable server, which even a call that times out may leave.
-                externalChannel.resume();
-                stallResolver.onPromoted();
                 enableWrites(request, leaseValid, timeout);
-                // Again, because a fence may have run meanwhile.
-                externalChannel.resume();
+                stallResolver.onPromoted();
                 stallResolver.onRequiredAcksSet();
                 housekeeper.scheduleChannelRestart();
             } finally {
+                // Even a call that times out may enable writes. The channel starts only on a writable server.
+                externalChannel.resume();
                 local.monitor().writability().endEnablingWrites();
             }
         } finally {

@@ -1923,19 +1923,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         startNodes(3);
         EngineNode<SqlServer> external = nodes.get(0);
         EngineNode<SqlServer> replica = nodes.get(1);
-        externalChannel = new ExternalChannelSettings(
-                "ext",
-                external.server.address(),
-                new Credentials(TestAccount.REPLICATION.user(), TestAccount.REPLICATION.password()),
-                ReplicationTls.NONE);
-        nodes.get(2).close();
-        EngineNode<SqlServer> primary = newNode(nodes.get(2).server, TestAccount.AGENT.password());
-        nodes.set(2, primary);
-        primary.awaitState(ServerState.RUNNING);
-        separateGtidDomains(external.server, primary.server);
-        external.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
-        primary.engine.promote(new PromoteRequest(1, "", 1), () -> true, EngineNode.TIMEOUT);
-        primary.engine.finishPromotion(EngineNode.TIMEOUT);
+        EngineNode<SqlServer> primary = promoteWithExternalChannel(external);
         external.write(1);
         primary.await("the applier waits for an ack", obs -> obs.waitingMillis() > 0);
 
@@ -1957,6 +1945,47 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             assertThat(rows(primary)).containsExactlyInAnyOrder(1L, 2L);
             assertThat(primary.probe().waitingMillis()).as("no commit waits").isLessThanOrEqualTo(0);
         }
+    }
+
+    /** A fence cannot set read_only while commits wait, and a promotion that has failed does not end the fence. */
+    @Test
+    void restartedAgentDeletesExternalChannelOfFencedServer() throws Exception {
+        startNodes(3);
+        EngineNode<SqlServer> primary = promoteWithExternalChannel(nodes.get(0));
+        Polling.await("the channel exists", EngineNode.TIMEOUT).until(() -> primary.server.hasChannel("ext"));
+        try (ConcurrentWriters<SqlServer> writers = new ConcurrentWriters<>(primary, 1, 1)) {
+            primary.await("a commit waits for an ack", obs -> obs.waitingMillis() > 0);
+            fence(primary);
+            writers.awaitStopped();
+        }
+        primary.close();
+        EngineNode<SqlServer> restarted = newNode(primary.server, TestAccount.AGENT.password());
+        nodes.set(2, restarted);
+        restarted.awaitState(ServerState.RUNNING);
+
+        assertThatThrownBy(
+                        () -> restarted.engine.promote(new PromoteRequest(1, "", 1), () -> false, EngineNode.TIMEOUT))
+                .hasMessageContaining("lease");
+
+        Polling.await("the channel is deleted", EngineNode.TIMEOUT).until(() -> !primary.server.hasChannel("ext"));
+    }
+
+    /** Makes the third node a primary that requires an ack, and that replicates from {@code external}. */
+    private EngineNode<SqlServer> promoteWithExternalChannel(EngineNode<SqlServer> external) throws Exception {
+        externalChannel = new ExternalChannelSettings(
+                "ext",
+                external.server.address(),
+                new Credentials(TestAccount.REPLICATION.user(), TestAccount.REPLICATION.password()),
+                ReplicationTls.NONE);
+        nodes.get(2).close();
+        EngineNode<SqlServer> primary = newNode(nodes.get(2).server, TestAccount.AGENT.password());
+        nodes.set(2, primary);
+        primary.awaitState(ServerState.RUNNING);
+        separateGtidDomains(external.server, primary.server);
+        external.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        primary.engine.promote(new PromoteRequest(1, "", 1), () -> true, EngineNode.TIMEOUT);
+        primary.engine.finishPromotion(EngineNode.TIMEOUT);
+        return primary;
     }
 
     /** Takes the lock that a physical backup holds while it copies the data. */

@@ -5,10 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.sql.Connection;
-import java.sql.ResultSet;
-import java.sql.SQLException;
-import java.sql.Statement;
 import java.time.Duration;
 import java.util.List;
 import org.haarbiter.common.api.GroupView;
@@ -125,24 +121,10 @@ class ExternalChannelIT {
         for (SqlServer member : cluster.servers().sqlGroup().servers()) {
             Polling.await(member + " has the other cluster's writes", TIMEOUT)
                     .until(() -> load.findLostWrites(member).headSet(newId + 1).isEmpty());
-            assertThat(hasChannel(member))
+            assertThat(member.hasChannel("ext"))
                     .as("%s has the channel", member)
                     .isEqualTo(member.name().equals(primary.name()));
         }
         return primary;
-    }
-
-    private static boolean hasChannel(SqlServer server) throws SQLException {
-        boolean mysql = server instanceof MysqlServer;
-        try (Connection connection = server.connectAsRoot();
-                Statement statement = connection.createStatement();
-                ResultSet rows = statement.executeQuery(mysql ? "SHOW REPLICA STATUS" : "SHOW ALL SLAVES STATUS")) {
-            boolean found = false;
-            while (rows.next()) {
-                found |= rows.getString(mysql ? "Channel_Name" : "Connection_name")
-                        .equals("ext");
-            }
-            return found;
-        }
     }
 }

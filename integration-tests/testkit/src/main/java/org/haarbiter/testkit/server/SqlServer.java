@@ -3,7 +3,9 @@ package org.haarbiter.testkit.server;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.sql.Connection;
+import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.sql.Statement;
 
 /**
  * A real MySQL or MariaDB server. Unless it has {@link BaseSettings#STOCK}, it starts read-only, with replication
@@ -37,6 +39,21 @@ public interface SqlServer extends DatabaseServer {
      * value is NULL.
      */
     String queryAsRoot(String query) throws SQLException;
+
+    /** True if the server has a replication channel of this name, running or not. */
+    default boolean hasChannel(String name) throws SQLException {
+        boolean mysql = this instanceof MysqlServer;
+        try (Connection connection = connectAsRoot();
+                Statement statement = connection.createStatement();
+                ResultSet rows = statement.executeQuery(mysql ? "SHOW REPLICA STATUS" : "SHOW ALL SLAVES STATUS")) {
+            boolean found = false;
+            while (rows.next()) {
+                found |= rows.getString(mysql ? "Channel_Name" : "Connection_name")
+                        .equals(name);
+            }
+            return found;
+        }
+    }
 
     /** Creates the data directory and {@code server.cnf} beside it, which a test may edit before the first start. */
     void initialize() throws IOException;

@@ -54,6 +54,14 @@ public enum SqlDialect {
                         + (this == MYSQL ? "8.0.27 or newer" : "10.11 to 11.8") + ").";
     }
 
+    /**
+     * The expression that is 1 on a fenced server, and 0 otherwise. While commits wait for acks, a fence cannot set
+     * read_only, and leaves the server in offline mode.
+     */
+    public String fencedExpression() {
+        return "@@global.read_only OR " + (this == MYSQL ? "@@global.offline_mode" : MariadbOfflineMode.IS_ON);
+    }
+
     /** The statement that shows the binary log's position and filters. MySQL 8.2 renamed it. */
     public String binaryLogStatusSql(String serverVersion) {
         return this == MYSQL && ServerVersion.isAtLeast(serverVersion, 8, 2, 0)

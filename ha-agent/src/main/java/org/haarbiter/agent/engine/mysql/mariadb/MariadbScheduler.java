@@ -3,10 +3,10 @@ package org.haarbiter.agent.engine.mysql.mariadb;
 import org.haarbiter.agent.engine.mysql.checks.EventScheduler;
 import org.haarbiter.agent.engine.mysql.checks.ProblemCollector;
 import org.haarbiter.agent.engine.mysql.checks.RunningEvents;
-import org.haarbiter.agent.engine.mysql.client.MariadbOfflineMode;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.Query;
+import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.time.Deadline;
@@ -17,7 +17,7 @@ import org.haarbiter.common.time.Deadline;
  * Thread-safe.
  */
 final class MariadbScheduler {
-    private static final String IS_FENCED = "@@global.read_only OR " + MariadbOfflineMode.IS_ON;
+    private static final String IS_FENCED = SqlDialect.MARIADB.fencedExpression();
 
     /** Turns the scheduler on only if the server is still writable, so that a concurrent fence wins. */
     private static final String FOLLOW_READ_ONLY = "SET GLOBAL event_scheduler=IF(" + IS_FENCED + ", 0, 1)";

@@ -7,6 +7,7 @@ import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.mysql.checks.SemiSyncPlugins;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.Query;
+import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaConnectionReader;
 import org.haarbiter.common.model.position.MysqlGtidSet;
@@ -42,7 +43,7 @@ final class MysqlQueries {
             Query.value("SELECT @@global.offline_mode").map("1"::equals);
 
     static final Query<Boolean> IS_WRITABLE =
-            Query.value("SELECT @@global.read_only OR @@global.offline_mode").map("0"::equals);
+            Query.value("SELECT " + SqlDialect.MYSQL.fencedExpression()).map("0"::equals);
 
     static final Query<SemiSyncPlugins> PLUGINS = Query.of(SemiSyncPlugins.SQL, SemiSyncPlugins::of);
 

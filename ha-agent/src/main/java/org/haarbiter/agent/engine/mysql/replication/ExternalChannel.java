@@ -5,6 +5,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
+import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -27,9 +28,10 @@ public final class ExternalChannel implements AutoCloseable {
     private final @Nullable ExternalChannelSettings settings;
     private final String name;
     private final UnmanagedChannels.Dialect dialect;
+    private final String fencedSql;
     private final ReconnectingMysqlConnection connection;
 
-    /** True from a fence, drain, seal or demotion until writes are enabled again. */
+    /** True from a fence, drain, seal or demotion until the next promotion. */
     private volatile boolean suspended;
 
     /** The server process that is known not to have the channel. It saves replicas a query during a failover. */
@@ -40,10 +42,11 @@ public final class ExternalChannel implements AutoCloseable {
 
     private volatile @Nullable Problem problem;
 
-    public ExternalChannel(UnmanagedChannels.Dialect dialect, MysqlSettings server) {
+    public ExternalChannel(SqlDialect sqlDialect, UnmanagedChannels.Dialect dialect, MysqlSettings server) {
         this.settings = server.externalChannel();
         this.name = settings == null ? "" : settings.name();
         this.dialect = dialect;
+        this.fencedSql = "SELECT " + sqlDialect.fencedExpression();
         this.connection = new ReconnectingMysqlConnection(server);
     }
 
@@ -109,7 +112,7 @@ public final class ExternalChannel implements AutoCloseable {
     }
 
     /**
-     * Starts the channel on a writable server, and deletes it on a read-only one. Only for an adopted server.
+     * Starts the channel on a writable server, and deletes it on any other. Only for an adopted server.
      *
      * @param hasSource true if the server has a source in its group, as it has until its promotion is finished
      * @throws MysqlException after a timeout or a lost connection; a rejection becomes the {@link #problem}
@@ -121,14 +124,12 @@ public final class ExternalChannel implements AutoCloseable {
         }
         try {
             connection.withSession(server, deadline, session -> {
-                boolean readOnly = !session.run("SELECT @@global.read_only", deadline)
-                        .get(0)
-                        .text(0, 0)
-                        .equals("0");
+                boolean fenced =
+                        !session.run(fencedSql, deadline).get(0).text(0, 0).equals("0");
                 boolean exists = exists(session, deadline);
                 // Cleared before suspended is read: a concurrent suspend then either prevents the start or stops it.
                 absentFrom = null;
-                if (suspended || readOnly) {
+                if (suspended || fenced) {
                     delete(session, server, deadline);
                 } else if (!hasSource && !(exists && started)) {
                     String startSql = dialect.configureSql(channel) + ";" + dialect.startSql(name);
