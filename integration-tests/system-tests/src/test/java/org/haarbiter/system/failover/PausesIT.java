@@ -333,7 +333,6 @@ class PausesIT {
             watchdog.thaw();
             Polling.await("the fence", TIMEOUT)
                     .until(() -> Files.readString(log).contains("fenced the server"));
-            nft(cluster, primary, "delete table ip fault");
             // Later than a primary without a watchdog may return.
             cluster.api()
                     .await(
@@ -341,6 +340,8 @@ class PausesIT {
                             "fails over",
                             TIMEOUT,
                             group -> !group.phase().equals("steady"));
+            // Not earlier: a retransmission would reach the replicas, and that contact postpones the failover.
+            nft(cluster, primary, "delete table ip fault");
             agent.start();
             cluster.recover(TIMEOUT);
         }
