@@ -194,7 +194,6 @@ public final class ElasticsearchEngine implements Engine {
     public void close() {
         housekeeper.close();
         exitHandler.close();
-        probe.close();
         connectionReset.close();
     }
 }

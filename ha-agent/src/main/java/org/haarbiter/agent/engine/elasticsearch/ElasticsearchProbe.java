@@ -38,7 +38,7 @@ import org.haarbiter.common.model.text.ErrorText;
 import org.jspecify.annotations.Nullable;
 
 /** Probes a node and, if it is the elected node, its cluster. One thread probes; any thread may read the results. */
-final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodeProcess>, AutoCloseable {
+final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodeProcess> {
     private static final Pattern JAVA = Pattern.compile("java");
 
     /**
@@ -589,13 +589,5 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
     @Override
     public long sourceLastSeenMillis(Observation last) {
         return last.sourceLastSeenMillis() < 0 ? -1 : checkpoints.endAgeMillis(System.nanoTime());
-    }
-
-    @Override
-    public void close() {
-        NodeProcess known = monitor.server();
-        if (known != null) {
-            known.process().close();
-        }
     }
 }

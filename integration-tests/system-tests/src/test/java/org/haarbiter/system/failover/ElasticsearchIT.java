@@ -267,9 +267,13 @@ class ElasticsearchIT {
 
     /** Starts the elected node's agent again only after the masters have missed it. */
     private static void restartActiveAgent(TestCluster testCluster, ElasticsearchCluster cluster) throws IOException {
-        ChildProcess agent = testCluster.agent(cluster.electedMaster().name());
+        String node = cluster.electedMaster().name();
+        Path log = testCluster.agents().configFile(node).resolveSibling("log");
+        int logged = Files.readString(log).length();
+        ChildProcess agent = testCluster.agent(node);
         agent.terminate();
         agent.awaitExit(TIMEOUT);
+        assertThat(Files.readString(log).substring(logged)).doesNotContain("server process exited");
         testCluster
                 .api()
                 .await(
