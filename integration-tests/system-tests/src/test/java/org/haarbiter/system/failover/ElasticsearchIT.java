@@ -17,6 +17,7 @@ import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.testkit.ChildProcess;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.ArbiterApi;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.FailoverRun;
@@ -261,6 +262,10 @@ class ElasticsearchIT {
             agent.awaitExit(TIMEOUT);
             agent.start();
             node.start();
+            // For about a second, the other nodes and the masters still count the stopped node as healthy.
+            Polling.await(node + " responds", TIMEOUT)
+                    .ignoreExceptionsInstanceOf(IOException.class)
+                    .until(() -> node.request("GET", "/_cluster/health", "").isSuccess());
             awaitAllNodes(testCluster, cluster);
         }
     }
