@@ -28,19 +28,21 @@ final class ErrantAcceptance {
             failure = null;
             return null;
         }
-        MysqlGtidSet missing = MysqlGtidSet.parse(goal.errant().accept()).minus(MysqlGtidSet.parse(server.received()));
-        if (missing.isEmpty()) {
-            failure = null;
-            return null;
-        }
         boolean primary = goal.role() == TargetRole.PRIMARY;
         // An empty transaction waits for acks like any other, and would then keep a fence from completing.
         boolean ready = primary
                 ? mayCommit && server.writable() && server.syncReplicas() >= server.requiredAcks()
                 : (goal.role() == TargetRole.REPLICA || goal.role() == TargetRole.FENCED) && !server.writable();
-        return ready && server.hasValidData() && nowNanos >= notBeforeNanos
-                ? new Step.AcceptErrant(goal.epoch(), missing.toString(), primary)
-                : null;
+        boolean due = ready && server.hasValidData() && nowNanos >= notBeforeNanos;
+        if (!due && failure == null) {
+            return null;
+        }
+        MysqlGtidSet missing = MysqlGtidSet.parse(goal.errant().accept()).minus(MysqlGtidSet.parse(server.received()));
+        if (missing.isEmpty()) {
+            failure = null;
+            return null;
+        }
+        return due ? new Step.AcceptErrant(goal.epoch(), missing.toString(), primary) : null;
     }
 
     void onFinished(@Nullable Problem problem, long nowNanos) {
