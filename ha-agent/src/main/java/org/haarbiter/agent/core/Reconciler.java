@@ -75,11 +75,8 @@ final class Reconciler {
      */
     private boolean movedDuringStep;
 
-    /** The latest follow step; null unless it has succeeded, because a failed one may have done only part. */
-    private @Nullable Step lastFollow;
-
-    /** True if the latest follow step turned the acks off, and has succeeded. */
-    private boolean followsWithoutAcks;
+    /** The latest request to follow; null unless it has succeeded, because a failed one may have done only part. */
+    private @Nullable FollowRequest lastFollow;
 
     private @Nullable Step lastStep;
     private long retryNanos = Long.MIN_VALUE;
@@ -206,7 +203,8 @@ final class Reconciler {
 
     /** See {@link org.haarbiter.common.model.report.AgentStatus#acksDisabled}. Model rule: {@code LEAVE_CONFIRMED}. */
     boolean acksDisabled(Observation server, @Nullable Goal goal) {
-        return followsWithoutAcks
+        return lastFollow != null
+                && !lastFollow.sendsAcks()
                 && !server.sendsAcks()
                 && goal != null
                 && goal.target() instanceof RoleGoal.Replica replica
@@ -350,7 +348,6 @@ final class Reconciler {
         promotedEpoch = 0;
         lastFollow = null;
         externalStops.reset();
-        followsWithoutAcks = false;
         unconfirmed = null;
         lastStep = null;
     }
@@ -482,7 +479,6 @@ final class Reconciler {
         externalStops.onFollowStarted(
                 kept, !sameSource || request.reconnect() || request.sendsAcks() != server.sendsAcks());
         lastFollow = null;
-        followsWithoutAcks = false;
         movedDuringStep = false;
     }
 
@@ -589,9 +585,9 @@ final class Reconciler {
         }
         boolean reconnect = source.equals(movedSource);
         boolean converged = !reconnect
-                && lastFollow instanceof Step.Follow before
-                && before.request().source().equals(source)
-                && before.request().sendsAcks() == replica.sendsAcks()
+                && lastFollow != null
+                && lastFollow.source().equals(source)
+                && lastFollow.sendsAcks() == replica.sendsAcks()
                 && sameSource
                 && (server.receiving() || kept.hasReceiver())
                 && kept == server.stoppedThreads()
@@ -858,10 +854,9 @@ final class Reconciler {
             }
             case SET_REQUIRED_ACKS -> acks.recordRequiredAcks(((Step.SetRequiredAcks) step).requiredAcks(), nowNanos);
             case FOLLOW -> {
-                lastFollow = step;
+                lastFollow = ((Step.Follow) step).request();
                 mayBePromoted = false;
                 externalStops.onFollowSucceeded(nowNanos);
-                followsWithoutAcks = !((Step.Follow) step).request().sendsAcks();
                 movedSource = movedDuringStep ? movedSource : null;
             }
             case FINISH_PROMOTION -> state = state.afterPromotionFinished(step.epoch());

@@ -1451,10 +1451,10 @@ final class MutantCatalog {
                     627_890_243,
                     1),
             scenarioMutant(
-                    "a replica whose step has failed never reports that its acks are off",
+                    "a follow step that has failed is not repeated, because an earlier one has succeeded",
                     agent("Reconciler"),
-                    "lastFollow = null; followsWithoutAcks = false;",
-                    "followsWithoutAcks = false;"),
+                    "lastFollow = null; movedDuringStep = false;",
+                    "movedDuringStep = false;"),
             scenarioMutant(
                     "a promotion that fails after it has enabled writes is never completed",
                     agent("Reconciler"),
