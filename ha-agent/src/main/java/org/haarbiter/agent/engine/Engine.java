@@ -209,7 +209,7 @@ public interface Engine extends AutoCloseable {
 
     /**
      * Performs the work deferred until after writes are enabled, such as removing the old source and enabling events.
-     * It also completes a {@link #promote} that has thrown after it enabled writes.
+     * It is also called after a {@link #promote} that has thrown although it enabled writes.
      */
     void finishPromotion(Duration timeout) throws EngineException;
 
