@@ -35,11 +35,8 @@ servers_dir=${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}
 keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 path_with_sbin=$PATH:/usr/local/sbin:/usr/sbin:/sbin
 
+# With its own prefix, because these lines appear between those of the calling script.
 say() { printf 'install-servers: %s\n' "$*"; }
-fail() {
-  printf 'install-servers: %s\n' "$*" >&2
-  exit 1
-}
 
 as_root() {
   if [ "$(id -u)" -eq 0 ]; then
@@ -47,7 +44,7 @@ as_root() {
   elif command -v sudo >/dev/null; then
     sudo "$@"
   else
-    fail "'$1' requires root. Run this script as root, or install sudo."
+    die "'$1' requires root. Run this script as root, or install sudo."
   fi
 }
 
@@ -95,7 +92,7 @@ present() {
   local check=$1 variable=$2 name=$3 given=${!2:-} candidate
   shift 3
   if [ -n "$given" ]; then
-    "$check" "$given" || fail "$variable is $given, which is not a usable $name (must be ${kind:-an executable}$(needed "$name")). Correct it or unset it."
+    "$check" "$given" || die "$variable is $given, which is not a usable $name (must be ${kind:-an executable}$(needed "$name")). Correct it or unset it."
     say "$name: $given (from $variable)"
     return 0
   fi
@@ -153,9 +150,9 @@ restore_services() {
 lists_are_fresh=no
 apt_install() {
   command -v apt-get >/dev/null ||
-    fail "this machine has no apt-get, so $* cannot be installed. Install them manually, then run this script again."
+    die "this machine has no apt-get, so $* cannot be installed. Install them manually, then run this script again."
   if [ "$lists_are_fresh" = no ]; then
-    as_root apt-get update -qq || fail "apt-get update failed. Check the machine's network and /etc/apt, then run this script again."
+    as_root apt-get update -qq || die "apt-get update failed. Check the machine's network and /etc/apt, then run this script again."
     lists_are_fresh=yes
   fi
   local apt=(apt-get)
@@ -166,7 +163,7 @@ apt_install() {
     say "sudo allows only apt-get, so Debian may start the services of $*. Nothing here uses them."
   fi
   as_root "${apt[@]}" install -y -qq --no-install-recommends "$@" </dev/null >/dev/null ||
-    fail "apt-get install $* failed. Run 'apt-get install $*' to see why, then run this script again."
+    die "apt-get install $* failed. Run 'apt-get install $*' to see why, then run this script again."
   restore_services
 }
 
@@ -204,9 +201,9 @@ unpack_from_debian() {
   # none.
   mmdebstrap --quiet --mode=chrootless --skip=check/chrootless --variant=extract --aptopt='Acquire::Check-Valid-Until "false"' \
     --include="$4" "$3" "$building" ${mirror:+"deb [signed-by=$keyring] $mirror $3 main"} ||
-    fail "mmdebstrap could not download $name. Check the network and HA_DEBIAN_MIRROR, or set $(variable_of "$name") to an installed one$(needed "$name")."
+    die "mmdebstrap could not download $name. Check the network and HA_DEBIAN_MIRROR, or set $(variable_of "$name") to an installed one$(needed "$name")."
   loader=$(cd "$building" && find usr/lib usr/lib64 -maxdepth 1 -name 'ld-linux-*.so.*' 2>/dev/null | head -n 1)
-  [ -n "$loader" ] || fail "no dynamic loader in $building: the unpacked $name cannot run. Set $(variable_of "$name") to an installed one."
+  [ -n "$loader" ] || die "no dynamic loader in $building: the unpacked $name cannot run. Set $(variable_of "$name") to an installed one."
   mkdir -p "$building/bin"
 }
 
@@ -235,7 +232,7 @@ install_mysql() {
   rm -rf "$prefix"
   mv "$building" "$prefix"
   present mysql_good HA_MYSQLD MySQL "$prefix/bin/mysqld" ||
-    fail "$prefix/bin/mysqld does not report that it is MySQL 8.0.27 or newer. Run it with --version to see why."
+    die "$prefix/bin/mysqld does not report that it is MySQL 8.0.27 or newer. Run it with --version to see why."
 }
 
 # conda_install PREFIX PACKAGE...: a conda environment contains its own path, so it cannot be built elsewhere and then
@@ -253,7 +250,7 @@ install_consul() {
     return
   elif command -v micromamba >/dev/null; then
     say "Consul: installing it from conda-forge into $servers_dir/consul"
-    conda_install "$servers_dir/consul" consul || fail "micromamba could not install Consul. Check the network, or put consul on the PATH."
+    conda_install "$servers_dir/consul" consul || die "micromamba could not install Consul. Check the network, or put consul on the PATH."
   else
     say "Consul: not installed, so its test will be skipped. Install micromamba and run this script again, or put consul on the PATH."
   fi
@@ -272,9 +269,9 @@ install_mysql_8() {
     fi
     say "MySQL $series: installing $version from conda-forge into $prefix"
     conda_install "$prefix" "mysql-server=$version" "mysql-client=$version" ||
-      fail "micromamba could not install MySQL $version. Check the network, or set $variable to an installed mysqld."
+      die "micromamba could not install MySQL $version. Check the network, or set $variable to an installed mysqld."
     present "$check" "$variable" "MySQL $series" "$prefix/bin/mysqld" ||
-      fail "$prefix/bin/mysqld does not report that it is MySQL $series. Run it with --version to see why."
+      die "$prefix/bin/mysqld does not report that it is MySQL $series. Run it with --version to see why."
   done
 }
 
@@ -298,7 +295,7 @@ install_mariadb_newest() {
   rm -rf "$prefix"
   mv "$building" "$prefix"
   present new_mariadb_good HA_NEW_MARIADBD 'newest MariaDB' "$prefix/bin/mariadbd" ||
-    fail "$prefix/bin/mariadbd does not report that it is MariaDB 11.8 or newer. Run it with --version to see why."
+    die "$prefix/bin/mariadbd does not report that it is MariaDB 11.8 or newer. Run it with --version to see why."
 }
 
 # Distributions ship a redis-server that is years old, so the engine is also tested on the newest Redis and on Valkey.
@@ -314,9 +311,9 @@ install_redis_newest() {
   rm -rf "$prefix"
   mv "$building" "$prefix"
   present new_redis_good HA_NEW_REDIS_SERVER 'newest Redis' "$prefix/bin/redis-server" ||
-    fail "$prefix/bin/redis-server does not report that it is Redis 8.0 or newer. Run it with --version to see why."
+    die "$prefix/bin/redis-server does not report that it is Redis 8.0 or newer. Run it with --version to see why."
   present valkey_good HA_VALKEY_SERVER Valkey "$prefix/bin/valkey-server" ||
-    fail "$prefix/bin/valkey-server does not report that it is Valkey. Run it with --version to see why."
+    die "$prefix/bin/valkey-server does not report that it is Valkey. Run it with --version to see why."
 }
 
 write_wrapper() {
@@ -334,20 +331,20 @@ unpack_test_build() {
   local prefix=$servers_dir/$program building=$servers_dir/$program.building kind="a directory with bin/$program"
   present "${program}_good" "$variable" "$name" "$prefix" && return
   command -v mvn >/dev/null ||
-    fail "no 'mvn' on the PATH, so $name cannot be downloaded. Install Maven, or set $variable to an installation directory$(needed "$name")."
+    die "no 'mvn' on the PATH, so $name cannot be downloaded. Install Maven, or set $variable to an installation directory$(needed "$name")."
   say "$name: unpacking it into $prefix"
   rm -rf "$building"
   mkdir -p "$building"
   # Run outside this project, so that its Maven settings do not affect the download.
   (cd "$building" && mvn -B -q -ntp -Dstyle.color=never org.apache.maven.plugins:maven-dependency-plugin:3.11.0:unpack -DoutputDirectory="$building" \
     -Dartifact="org.$program.distribution.integ-test-zip:$program:$version:zip") ||
-    fail "Maven could not download $name $version. Check the network and the repositories in ~/.m2/settings.xml, or set $variable to an installation directory$(needed "$name")."
+    die "Maven could not download $name $version. Check the network and the repositories in ~/.m2/settings.xml, or set $variable to an installation directory$(needed "$name")."
   # Neither runs as root, so other users need read access.
   chmod -R a+rX "$building"
   rm -rf "$prefix"
   mv "$building/$program-$version" "$prefix"
   rm -rf "$building"
-  present "${program}_good" "$variable" "$name" "$prefix" || fail "$prefix is not $name $version. Remove it and run this script again."
+  present "${program}_good" "$variable" "$name" "$prefix" || die "$prefix is not $name $version. Remove it and run this script again."
 }
 
 install_elasticsearch() { unpack_test_build Elasticsearch 8.19.21; }
@@ -363,9 +360,9 @@ install_java_11() {
     return
   fi
   say "Java 11: installing it from conda-forge into $prefix"
-  conda_install "$prefix" openjdk=11 || fail "micromamba could not install Java 11. Check the network, or set HA_JAVA_11 to its JAVA_HOME."
+  conda_install "$prefix" openjdk=11 || die "micromamba could not install Java 11. Check the network, or set HA_JAVA_11 to its JAVA_HOME."
   present java_11_good HA_JAVA_11 'Java 11' "$prefix" ||
-    fail "$prefix/bin/java does not work. Remove that directory, and set HA_JAVA_11 to an installed Java 11."
+    die "$prefix/bin/java does not work. Remove that directory, and set HA_JAVA_11 to an installed Java 11."
 }
 
 # maven_jars NAME GROUP:ARTIFACT:VERSION...: downloads these jars and their dependencies into $servers_dir/name/lib.
@@ -377,7 +374,7 @@ maven_jars() {
     [ -e "$prefix/lib/$artifact-$version.jar" ] || complete=no
   done
   if [ "$complete" = no ]; then
-    command -v mvn >/dev/null || fail "no 'mvn' on the PATH, so $name cannot be downloaded. Install Maven."
+    command -v mvn >/dev/null || die "no 'mvn' on the PATH, so $name cannot be downloaded. Install Maven."
     say "$name: downloading its jars into $prefix"
     rm -rf "$building" "$prefix"
     mkdir -p "$building"
@@ -387,7 +384,7 @@ maven_jars() {
     } >"$building/pom.xml"
     (cd "$building" && mvn -B -q -ntp -Dstyle.color=never org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies \
       -DincludeScope=runtime -DoutputDirectory="$building/lib") ||
-      fail "Maven could not download $name. Check the network and the repositories in ~/.m2/settings.xml."
+      die "Maven could not download $name. Check the network and the repositories in ~/.m2/settings.xml."
     mv "$building" "$prefix"
   fi
   say "$name: $prefix"
@@ -410,7 +407,7 @@ install_mariadb() {
     say "MariaDB: installing the Debian packages"
     apt_install mariadb-server mariadb-backup
     present mariadb_good HA_MARIADBD MariaDB "$(on_path mariadbd || true)" ||
-      fail "the package mariadb-server of this distribution is not MariaDB 10.11 or newer. Set HA_MARIADBD to a newer mariadbd."
+      die "the package mariadb-server of this distribution is not MariaDB 10.11 or newer. Set HA_MARIADBD to a newer mariadbd."
   fi
   # A server given by HA_MARIADBD has its programs beside it.
   [ -n "${HA_MARIADBD:-}" ] || on_path mariadb-backup >/dev/null || apt_install mariadb-backup
@@ -428,7 +425,7 @@ install_redis() {
   say "Redis: installing the Debian package"
   apt_install redis-server
   present redis_good HA_REDIS_SERVER Redis "$(on_path redis-server || true)" ||
-    fail "the package redis-server of this distribution is not Redis 7.0 or newer. Set HA_REDIS_SERVER to a newer redis-server."
+    die "the package redis-server of this distribution is not Redis 7.0 or newer. Set HA_REDIS_SERVER to a newer redis-server."
 }
 
 install_bind() {
@@ -436,7 +433,7 @@ install_bind() {
     say "BIND: installing the Debian packages"
     apt_install bind9 bind9-dnsutils
     present named_good HA_NAMED BIND "$(on_path named || true)" ||
-      fail "no named on the PATH after installing bind9. Set HA_NAMED to one."
+      die "no named on the PATH after installing bind9. Set HA_NAMED to one."
   fi
   on_path nsupdate >/dev/null || apt_install bind9-dnsutils
 }
@@ -446,7 +443,7 @@ install_knot() {
   say "Knot: installing the Debian package"
   apt_install knot
   present knotd_good HA_KNOTD Knot "$(on_path knotd || true)" ||
-    fail "the package knot of this distribution is not Knot DNS 3.0 or newer. Set HA_KNOTD to a newer knotd."
+    die "the package knot of this distribution is not Knot DNS 3.0 or newer. Set HA_KNOTD to a newer knotd."
 }
 
 install_powerdns() {
@@ -455,7 +452,7 @@ install_powerdns() {
     say "PowerDNS: installing the Debian packages"
     apt_install pdns-server pdns-backend-sqlite3
     present pdns_good HA_PDNS_SERVER PowerDNS "$(on_path pdns_server || true)" ||
-      fail "the package pdns-server of this distribution is not PowerDNS 4.3 or newer. Set HA_PDNS_SERVER to a newer pdns_server."
+      die "the package pdns-server of this distribution is not PowerDNS 4.3 or newer. Set HA_PDNS_SERVER to a newer pdns_server."
   fi
   # The tests create its database with these.
   [ -r /usr/share/pdns-backend-sqlite3/schema/schema.sqlite3.sql ] || missing+=(pdns-backend-sqlite3)
@@ -468,14 +465,14 @@ install_haproxy() {
   say "HAProxy: installing the Debian package"
   apt_install haproxy
   present haproxy_good HA_HAPROXY HAProxy "$(on_path haproxy || true)" ||
-    fail "the package haproxy of this distribution is not HAProxy 2.4 or newer. Set HA_HAPROXY to a newer haproxy."
+    die "the package haproxy of this distribution is not HAProxy 2.4 or newer. Set HA_HAPROXY to a newer haproxy."
 }
 
 install_nginx() {
   on_path nginx >/dev/null && return
   say "nginx: installing the Debian package"
   apt_install nginx
-  on_path nginx >/dev/null || fail "no nginx on the PATH after installing the package nginx."
+  on_path nginx >/dev/null || die "no nginx on the PATH after installing the package nginx."
 }
 
 install_keepalived() {
@@ -507,7 +504,7 @@ install_prometheus() {
     apt_install "${missing[@]}"
   fi
   for program in prometheus promtool prometheus-alertmanager amtool; do
-    on_path "$program" >/dev/null || fail "no $program on the PATH after installing prometheus and prometheus-alertmanager."
+    on_path "$program" >/dev/null || die "no $program on the PATH after installing prometheus and prometheus-alertmanager."
   done
 }
 
@@ -546,7 +543,7 @@ install_clients() {
   mkdir -p "$target"
   cp "$source/package.json" "$source/package-lock.json" "$target/"
   (cd "$target" && npm ci --silent --ignore-scripts --no-audit --no-fund >/dev/null) ||
-    fail "npm ci failed in $target. Run it there to see why (it needs the npm registry), then run this script again."
+    die "npm ci failed in $target. Run it there to see why (it needs the npm registry), then run this script again."
   cp "$source/package-lock.json" "$target/installed.json"
 }
 
@@ -565,7 +562,7 @@ root_file_system() {
     --dpkgopt='path-exclude=/usr/share/doc/*' --dpkgopt='path-exclude=/usr/share/locale/*' --dpkgopt='force-unsafe-io' \
     --customize-hook="$directories" \
     "$2" "$archive.building" ${mirror:+"deb [signed-by=$keyring] $mirror $2 main"} ||
-    fail "mmdebstrap could not create $archive from the machine's Debian mirror. Check the network, then run this script again."
+    die "mmdebstrap could not create $archive from the machine's Debian mirror. Check the network, then run this script again."
   as_root mv "$archive.building" "$archive"
 }
 
@@ -590,7 +587,7 @@ install_debian_hosts() {
     --setup-hook="$add_sid" --customize-hook="$download mariadb-server mariadb-backup" --customize-hook="$download -t sid mysql-server" \
     --customize-hook="$download -t sid openjdk-25-jre-headless" \
     trixie "$root.building" ${mirror:+"deb [signed-by=$keyring] $mirror trixie main"} ||
-    fail "mmdebstrap could not create $root. Check the network and HA_DEBIAN_MIRROR, then run this script again."
+    die "mmdebstrap could not create $root. Check the network and HA_DEBIAN_MIRROR, then run this script again."
   mv "$root.building" "$root"
 }
 
@@ -622,7 +619,7 @@ install_containers() {
     as_root rm -rf "$prefix"
     mkdir -p "$prefix"
     as_root mmdebstrap --quiet --variant=extract --include=docker-compose trixie "$prefix/root" ${mirror:+"deb [signed-by=$keyring] $mirror trixie main"} ||
-      fail "mmdebstrap could not download Docker Compose. Check the network, or install the Compose plugin of Docker."
+      die "mmdebstrap could not download Docker Compose. Check the network, or install the Compose plugin of Docker."
     mkdir "$prefix/config"
     ln -s ../root/usr/libexec/docker/cli-plugins "$prefix/config/cli-plugins"
   fi
@@ -635,7 +632,7 @@ install_containers() {
 # Fakes the wall clock of one process: bench.sh faults only.
 install_faketime() {
   [ -z "${HA_LIBFAKETIME:-}" ] || [ -r "$HA_LIBFAKETIME" ] ||
-    fail "HA_LIBFAKETIME is $HA_LIBFAKETIME, which cannot be read. Correct it or unset it."
+    die "HA_LIBFAKETIME is $HA_LIBFAKETIME, which cannot be read. Correct it or unset it."
   [ -n "${HA_LIBFAKETIME:-}" ] || compgen -G '/usr/lib/*-linux-gnu*/faketime/libfaketime.so.1' >/dev/null || apt_install libfaketime
 }
 
@@ -686,11 +683,11 @@ fi
 
 trap restore_services EXIT
 
-[ "$(uname -s)" = Linux ] || fail "this is $(uname -s); the servers require Linux."
+[ "$(uname -s)" = Linux ] || die "this is $(uname -s); the servers require Linux."
 [ $# -gt 0 ] || set -- "${by_default[@]}"
 for what in "$@"; do
   [[ $what != *' '* && " ${by_default[*]} ${on_request[*]} " == *" $what "* ]] ||
-    fail "unknown server '$what' (must be one of ${by_default[*]} ${on_request[*]})."
+    die "unknown server '$what' (must be one of ${by_default[*]} ${on_request[*]})."
 done
 for what in "$@"; do
   "install_${what//-/_}"
