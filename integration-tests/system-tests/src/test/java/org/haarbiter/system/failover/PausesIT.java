@@ -215,6 +215,8 @@ class PausesIT {
         DatabaseServer old = cluster.awaitPrimary(TIMEOUT);
         try (Socket client = logIn(cluster, old)) {
             freezeHost(cluster, old);
+            // Otherwise the server rejects the write if its timer first notices that the replicas are silent.
+            send(client, "CONFIG SET min-replicas-to-write 0");
             send(client, "SET late 1");
             awaitReplaced(cluster, old);
             // The worst order: the server executes the write before its agent runs.
@@ -246,6 +248,8 @@ class PausesIT {
                 cluster.agent(old.name()).thaw();
             }
             assertThatThrownBy(() -> reply(client)).isInstanceOf(SocketException.class);
+        } finally {
+            thawHost(cluster, old);
         }
     }
 
