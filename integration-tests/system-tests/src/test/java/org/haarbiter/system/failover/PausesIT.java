@@ -293,7 +293,8 @@ class PausesIT {
                 Thread.sleep(1_500);
                 old.thaw();
                 client.setSoTimeout(1_000);
-                assertThat(replyOrError(client)).isNotEqualTo("+OK");
+                // An error reply would also show that the gate is open, as when the server finds its replicas silent.
+                assertThat(String.valueOf(replyOrError(client))).doesNotMatch("[+-].*");
             } finally {
                 thawHost(cluster, old);
                 nft(cluster, old, "delete table ip fault");
