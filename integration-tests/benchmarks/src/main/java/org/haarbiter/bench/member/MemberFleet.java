@@ -393,7 +393,7 @@ public final class MemberFleet implements AutoCloseable {
     private static void awaitReady(MemberCentre centre) {
         Polling.await(centre.url() + " is ready", TIMEOUT)
                 .pollInterval(Duration.ofMillis(100))
-                .ignoreException(IOException.class)
+                .ignoreExceptionsInstanceOf(IOException.class)
                 .until(() -> {
                     if (!centre.service().isAlive()) {
                         throw new IllegalStateException(

@@ -54,7 +54,7 @@ class MysqlContainersIT extends SidecarContract {
                 .as("a local user without the token")
                 .hasMessageContaining("401");
         Polling.await("Prometheus scrapes three masters and six agents", TIMEOUT)
-                .ignoreException(IOException.class)
+                .ignoreExceptionsInstanceOf(IOException.class)
                 .until(() -> get("http://" + ComposeStack.PROMETHEUS + "/api/v1/query?query=sum(up)")
                         .contains("\"9\""));
 

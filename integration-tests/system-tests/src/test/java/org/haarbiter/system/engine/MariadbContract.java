@@ -1125,7 +1125,7 @@ abstract class MariadbContract extends SqlContract {
 
         AtomicLong timeoutMillis = new AtomicLong();
         Polling.await("the seal", EngineNode.TIMEOUT)
-                .ignoreException(EngineException.class)
+                .ignoreExceptionsInstanceOf(EngineException.class)
                 .untilAsserted(() -> replica.engine.seal(Duration.ofMillis(timeoutMillis.addAndGet(10))));
 
         Observation sealed = replica.await("the position", Observation::fullResponse);

@@ -1538,7 +1538,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             }
             Polling.await("the repair of " + damage, EngineNode.TIMEOUT)
                     .pollInterval(Polling.backOff())
-                    .ignoreException(EngineException.class)
+                    .ignoreExceptionsInstanceOf(EngineException.class)
                     .untilAsserted(() -> {
                         // As the core does.
                         if (!replica.probe().receiving()) {

@@ -288,7 +288,7 @@ class HostNamesIT {
     /** Retries, because the agent disconnects all clients when it changes the server's role. */
     private String redisInfo(String member) {
         return Polling.await(member + " responds to INFO", TIMEOUT)
-                .ignoreException(JedisConnectionException.class)
+                .ignoreExceptionsInstanceOf(JedisConnectionException.class)
                 .until(
                         () -> {
                             try (Jedis root = ((RedisServer) server(REDIS, member)).connect(TestAccount.ROOT)) {

@@ -81,7 +81,7 @@ final class ChaosCluster implements AutoCloseable {
         for (DatabaseServer server : cluster.servers().group().servers()) {
             Polling.await(server + " has the tables", SETUP_TIMEOUT)
                     .pollInterval(Duration.ofMillis(500))
-                    .ignoreException(IOException.class)
+                    .ignoreExceptionsInstanceOf(IOException.class)
                     .until(() -> tableChecksums(server), expected::equals);
         }
     }

@@ -142,7 +142,7 @@ public final class SiteReturnScenario {
             for (SqlServer server : group.servers()) {
                 Polling.await(server.name() + " has the table", TIMEOUT)
                         .pollInterval(POLL_INTERVAL)
-                        .ignoreException(SQLException.class)
+                        .ignoreExceptionsInstanceOf(SQLException.class)
                         .until(() -> server.queryAsRoot("SELECT COUNT(*) FROM app.padding")
                                 .equals(Integer.toString(dataMib)));
             }
@@ -185,14 +185,14 @@ public final class SiteReturnScenario {
     private static void diverge(SqlServer oldPrimary) {
         Polling.await(oldPrimary.name() + " is fenced", TIMEOUT)
                 .pollInterval(POLL_INTERVAL)
-                .ignoreException(SQLException.class)
+                .ignoreExceptionsInstanceOf(SQLException.class)
                 .until(() -> oldPrimary
                         .queryAsRoot("SELECT @@global.read_only OR @@global.init_connect<>''")
                         .equals("1"));
         // The fence may still reset a new connection.
         Polling.await(oldPrimary.name() + " has an errant row", TIMEOUT)
                 .pollInterval(POLL_INTERVAL)
-                .ignoreException(SQLException.class)
+                .ignoreExceptionsInstanceOf(SQLException.class)
                 .until(() -> {
                     oldPrimary.executeAsRoot(
                             "SET GLOBAL rpl_semi_sync_master_enabled=0",
