@@ -39,6 +39,12 @@ class OverloadIT {
     private static final int MEMBERS = 3;
     private static final int WRITES_PER_SECOND = 5;
 
+    /**
+     * How long an agent would need to start under the quota of a starved failover. A fixed quota would starve a slow
+     * machine beyond the extra time that a candidate gets, and the leader would rightly abandon that candidate.
+     */
+    private static final int STARVED_START_SECONDS = 16;
+
     @RegisterExtension
     static final SharedResources SHARED = new SharedResources("overload");
 
@@ -144,7 +150,8 @@ class OverloadIT {
         DatabaseServer primary = cluster.database(before.primary());
 
         GroupView after;
-        try (CpuQuota quota = new CpuQuota(Duration.ofMillis(50), Duration.ofSeconds(1))) {
+        try (CpuQuota quota =
+                new CpuQuota(agentStartCpuTime().dividedBy(STARVED_START_SECONDS), Duration.ofSeconds(1))) {
             for (DatabaseServer replica : replicas()) {
                 quota.add(replica.pid());
                 quota.add(cluster.agent(replica.name()).pid());
@@ -162,6 +169,13 @@ class OverloadIT {
         assertThat(after.epoch()).isEqualTo(before.epoch() + 1);
         awaitWrites(1);
         assertThat(load.findLostWrites(cluster.awaitPrimary(TIMEOUT))).isEmpty();
+    }
+
+    /** The CPU time of the agent that the previous test has just started: a measure of this machine's speed. */
+    private static Duration agentStartCpuTime() {
+        return ProcessHandle.of(cluster.agent(replicas().get(0).name()).pid())
+                .flatMap(agent -> agent.info().totalCpuDuration())
+                .orElseThrow();
     }
 
     private static List<? extends DatabaseServer> replicas() {
