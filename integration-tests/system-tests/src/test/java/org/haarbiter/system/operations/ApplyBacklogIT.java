@@ -35,7 +35,9 @@ class ApplyBacklogIT {
     void switchesAllowForTheBacklog(TestClusterSpec.Engine engine) throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-backlog-");
         System.out.println("logs are kept in " + workDir + " if this fails");
+        // The leader waits one lease for an unreachable primary, and TCP may retransmit only seconds after the heal.
         TestClusterSpec spec = TestClusterSpec.of(engine, workDir, true)
+                .withProfile(TestClusterSpec.LONG_LEASE_PROFILE)
                 .withOneMaster()
                 .withMembers(3)
                 .inOneSite();
