@@ -9,6 +9,7 @@ import java.util.TreeMap;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import org.haarbiter.agent.process.DeferredAccept;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
@@ -18,6 +19,7 @@ import org.haarbiter.common.model.goal.HeartbeatResponse;
 import org.haarbiter.common.model.goal.Peer;
 import org.haarbiter.common.model.goal.PeerList;
 import org.haarbiter.common.model.report.Heartbeat;
+import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.protocol.WireException;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.time.Ticker;
@@ -91,6 +93,13 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
         this.pongHandler = pongHandler;
         this.server = new LinkServer(listen, tls, settings, linkLoop, ticker, new RequestListener(requestHandler));
         server.start();
+        try {
+            // Replicas probe this port when this agent is late. Accepting those connections would delay it further,
+            // until it loses its lease.
+            DeferredAccept.enable(listen.port());
+        } catch (IOException e) {
+            LOG.warn("the replicas' probes will cost this agent CPU time: {}", ErrorText.of(e));
+        }
     }
 
     /** Maintains links to exactly these peers, once the list is stable. */

@@ -46,7 +46,6 @@ public final class ConnectionReset implements AutoCloseable {
     private static final short NLM_F_REQUEST = 1;
     private static final short NLM_F_ACK = 4;
     private static final short NLM_F_DUMP = 0x300;
-    private static final byte IPPROTO_TCP = 6;
     private static final int HEADER_BYTES = 16;
     private static final int REQUEST_BYTES = HEADER_BYTES + 56;
     private static final int ID_BYTES = 48;
@@ -655,7 +654,7 @@ public final class ConnectionReset implements AutoCloseable {
         outBytes.putInt(offset + 8, 1);
         outBytes.putInt(offset + 12, 0);
         outBytes.put(offset + 16, (byte) family);
-        outBytes.put(offset + 17, IPPROTO_TCP);
+        outBytes.put(offset + 17, LibC.IPPROTO_TCP);
         outBytes.put(offset + 18, (byte) 0);
         outBytes.put(offset + 19, (byte) 0);
         outBytes.putInt(offset + 20, states);

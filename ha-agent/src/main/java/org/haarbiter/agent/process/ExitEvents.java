@@ -23,7 +23,6 @@ final class ExitEvents implements AutoCloseable {
     private static final short NLMSG_DONE = 3;
     private static final int PROC_CN_MCAST_LISTEN = 1;
     private static final int PROC_CN_MCAST_IGNORE = 2;
-    private static final int SOL_SOCKET = 1;
     private static final int SO_ATTACH_FILTER = 26;
 
     static final int EVENT_NONE = 0;
@@ -152,7 +151,7 @@ final class ExitEvents implements AutoCloseable {
         program.clear();
         program.setShort(0, (short) FILTER_LENGTH);
         program.setPointer(8, instructions);
-        LibC.setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, program, 16);
+        LibC.setsockopt(fd, LibC.SOL_SOCKET, SO_ATTACH_FILTER, program, 16);
     }
 
     private void setInstruction(int index, short code, int ifTrue, int ifFalse, int operand) {

@@ -28,6 +28,9 @@ final class LibC {
     static final byte NEIGHBOUR_ADVERTISEMENT = (byte) 136;
     static final int MAC_BYTES = 6;
 
+    static final int SOL_SOCKET = 1;
+    static final byte IPPROTO_TCP = 6;
+
     static final int POLLIN = 0x1;
     static final int POLLOUT = 0x4;
     static final int SIGKILL = 9;
@@ -64,6 +67,8 @@ final class LibC {
     static native int setsockopt(int fd, int level, int name, Pointer value, int length) throws LastErrorException;
 
     static native int getsockopt(int fd, int level, int name, Pointer value, Pointer length) throws LastErrorException;
+
+    static native int getsockname(int fd, Pointer address, Pointer length) throws LastErrorException;
 
     static native int open(String path, int flags) throws LastErrorException;
 

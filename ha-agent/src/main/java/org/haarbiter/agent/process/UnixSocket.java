@@ -20,7 +20,6 @@ import java.nio.file.Path;
 public final class UnixSocket implements AutoCloseable {
     private static final int AF_UNIX = 1;
     private static final int PATH_BYTES = 108;
-    private static final int SOL_SOCKET = 1;
     private static final int SO_PEERCRED = 17;
     private static final int BUFFER_BYTES = 16 * 1024;
 
@@ -77,7 +76,7 @@ public final class UnixSocket implements AutoCloseable {
         try (Memory credentials = new Memory(12);
                 Memory length = new Memory(4)) {
             length.setInt(0, 12);
-            LibC.getsockopt(fd, SOL_SOCKET, SO_PEERCRED, credentials, length);
+            LibC.getsockopt(fd, LibC.SOL_SOCKET, SO_PEERCRED, credentials, length);
             return credentials.getInt(0);
         } catch (LastErrorException e) {
             throw new IOException("cannot read the socket's peer credentials: " + LibC.describe(e), e);

@@ -2,6 +2,8 @@ package org.haarbiter.agent.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.net.InetAddress;
+import java.net.Socket;
 import java.time.Duration;
 import java.util.List;
 import java.util.Queue;
@@ -97,6 +99,44 @@ class PeerLinksTest {
                     .untilAsserted(() -> assertThat(links.problems(true))
                             .extracting(Problem::code)
                             .containsExactly(ProblemCode.PEER_LINK_DOWN));
+        }
+    }
+
+    /** The kernel answers them, so they take no CPU time from an agent that is already late. */
+    @Test
+    @Timeout(60)
+    void probesDoNotReachTheAgent() throws Exception {
+        LinkSettings settings = LinkSettings.forPeers(Timing.Profile.NORMAL.timing());
+        HostPort primary = FreeEndpoint.at(HOST);
+        Semaphore blocked = new Semaphore(0);
+        try (LinkLoop loop = new LinkLoop();
+                PeerLinks links = new PeerLinks(
+                        "shop",
+                        primary,
+                        null,
+                        settings,
+                        loop,
+                        Ticker.SYSTEM,
+                        (request, isAtHost) -> response("db1", request),
+                        response -> {},
+                        member -> {})) {
+            // A blocked loop closes no connection, so each one that is accepted stays counted.
+            loop.executor().execute(blocked::acquireUninterruptibly);
+            try {
+                for (int i = 0; i < 10; i++) {
+                    try (Socket probe = new Socket(InetAddress.getLoopbackAddress(), primary.port())) {
+                        probe.setSoLinger(true, 0);
+                    }
+                }
+                try (Socket peer = new Socket(InetAddress.getLoopbackAddress(), primary.port())) {
+                    peer.getOutputStream().write(0);
+                    Eventually.await("the peer is accepted", Duration.ofSeconds(30))
+                            .until(() -> links.limits().connections() > 0);
+                    assertThat(links.limits().connections()).isEqualTo(1);
+                }
+            } finally {
+                blocked.release();
+            }
         }
     }
 
