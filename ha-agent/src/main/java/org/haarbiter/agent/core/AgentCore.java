@@ -725,6 +725,14 @@ public final class AgentCore {
         return readOnly || server.state() == ServerState.DEAD ? WriteStatus.STOPPED : WriteStatus.UNCONFIRMED;
     }
 
+    /**
+     * True if writes may be enabled even after a fence: by a running step, such as a drain that undoes itself, or by a
+     * promotion that has timed out while the server still executes it.
+     */
+    public boolean mayUndoFence() {
+        return reconciler.mayUndoFence();
+    }
+
     /** True while the lease allows enabling writes in the epoch. Thread-safe. */
     public boolean hasLease(long epoch, long nowNanos) {
         return lease.allows(epoch, nowNanos);

@@ -238,6 +238,10 @@ final class Reconciler {
         return runningStep == null && !fencing && !eviction.isRunning() && unconfirmed == null;
     }
 
+    boolean mayUndoFence() {
+        return runningStep != null || state.enablingWrites();
+    }
+
     boolean isSettingRequiredAcks() {
         return runningStep instanceof Step.SetRequiredAcks;
     }

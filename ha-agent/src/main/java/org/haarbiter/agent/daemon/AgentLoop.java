@@ -109,6 +109,7 @@ public final class AgentLoop implements AutoCloseable {
     private volatile @Nullable MemberReport latestReport;
     private volatile @Nullable ServerHealth health;
     private volatile @Nullable HandedOverLease handedOverLease;
+    private volatile boolean fencedBeforeStop;
 
     // Confined to the loop thread.
     private boolean probing;
@@ -835,11 +836,13 @@ public final class AgentLoop implements AutoCloseable {
                     Step.Fence fence = closed ? null : core.fenceBeforeStop(ticker.nanos());
                     AgentCore.WriteStatus writes =
                             fence == null ? core.writeStatus(ticker.nanos()) : AgentCore.WriteStatus.STOPPED;
+                    boolean fenceIsFinal = fence != null && !core.mayUndoFence();
                     closed = true;
                     // Fail the load balancers' health checks before fencing.
                     health = null;
                     fenceExecutor.execute(() -> {
                         boolean safe = fence == null || tryFence(fence);
+                        fencedBeforeStop = safe && fenceIsFinal;
                         if (virtualIps != null) {
                             virtualIps.stop(fence != null);
                             virtualIps.awaitStop();
@@ -865,6 +868,11 @@ public final class AgentLoop implements AutoCloseable {
             Thread.currentThread().interrupt();
             return null;
         }
+    }
+
+    /** True once {@link #stopGracefully} has fenced the server, and no step can undo that. Thread-safe. */
+    boolean hasFencedBeforeStop() {
+        return fencedBeforeStop;
     }
 
     /**

@@ -48,15 +48,29 @@ final class AgentSupervisor {
      *
      * @param lease null if the server has none, or it is unknown
      * @param stopping the previous agent, while it may still renew that lease
+     * @param fenced true if the previous agent has fenced the server for its stop, and no agent has run since
      */
     private record PendingStart(
             AgentSettings settings,
             @Nullable HandedOverLease lease,
-            @Nullable RunningAgent stopping) {
+            @Nullable RunningAgent stopping,
+            boolean fenced) {
+        PendingStart(AgentSettings settings, @Nullable HandedOverLease lease) {
+            this(settings, lease, null, false);
+        }
+
         @Nullable
         HandedOverLease currentLease() {
             HandedOverLease renewed = stopping == null ? null : stopping.lease();
             return renewed == null ? lease : renewed;
+        }
+
+        /**
+         * False once the previous agent has fenced the server. A second fence would not know that, and would kill the
+         * server if this process is too slow to complete it.
+         */
+        boolean needsFence() {
+            return stopping == null ? !fenced : !stopping.hasFencedBeforeStop();
         }
     }
 
@@ -105,7 +119,7 @@ final class AgentSupervisor {
         this.unit = unit;
         this.statusSink = statusSink;
         this.label = label;
-        this.pendingStart = new PendingStart(initial.settings, null, null);
+        this.pendingStart = new PendingStart(initial.settings, null);
         // The first start competes for CPU with all other agents, so it gets twice the time.
         this.pendingStartMillis = -initial.settings.timing().leaseMillis() / 2;
         startThread("agent-supervisor", () -> {
@@ -131,8 +145,7 @@ final class AgentSupervisor {
                     .remainingNanos();
             if (remainingNanos > TimeUnit.MILLISECONDS.toNanos(timing.leaseMillis())) {
                 long fenceNanos = nowNanos + remainingNanos - TimeUnit.MILLISECONDS.toNanos(timing.fenceBudgetMillis());
-                pendingStart =
-                        new PendingStart(settings, new HandedOverLease(fenceNanos, fenceNanos, fenceNanos), null);
+                pendingStart = new PendingStart(settings, new HandedOverLease(fenceNanos, fenceNanos, fenceNanos));
             }
         } catch (IOException e) {
             LOG.warn("cannot read the previous agent's lease: {}", ErrorText.of(e));
@@ -238,11 +251,13 @@ final class AgentSupervisor {
         // In this order, because the start is cleared before its agent is.
         PendingStart pending = isLeaseEnforced() ? null : pendingStart;
         pendingStartMillis = pending == null ? 0 : pendingStartMillis + elapsedMillis;
-        PendingStart overdue = pending != null && isOverdue(pending, elapsedMillis) ? pending : null;
+        PendingStart overdue =
+                pending != null && pending.needsFence() && isOverdue(pending, elapsedMillis) ? pending : null;
         if (overdue != null && !overdue.equals(overdueStart)) {
             startThread("fence-hook", () -> {
                 LOG.error("no agent started for this server in time");
-                StopHook.fenceAndClose(overdue.settings(), overdue.currentLease(), this::isLeaseEnforced);
+                StopHook.fenceAndClose(
+                        overdue.settings(), overdue.currentLease(), () -> isLeaseEnforced() || !overdue.needsFence());
             });
         }
         overdueStart = overdue;
@@ -373,10 +388,10 @@ final class AgentSupervisor {
     }
 
     private void stopGracefully(RunningAgent running, AgentSettings settings) {
-        PendingStart pending = new PendingStart(settings, running.lease(), running);
+        PendingStart pending = new PendingStart(settings, running.lease(), running, false);
         pendingStart = pending;
         boolean graceful = running.stopGracefully();
-        pendingStart = new PendingStart(settings, pending.currentLease(), null);
+        pendingStart = new PendingStart(settings, pending.currentLease(), null, graceful && !pending.needsFence());
         if (desired() == null) {
             pendingStart = null;
             stopResult.complete(graceful);
@@ -399,8 +414,11 @@ final class AgentSupervisor {
             agent = running;
             failure = null;
         } catch (IOException | SettingsException e) {
+            // An agent that could not open its listeners may already have enabled writes.
+            pendingStart = pending != null && created != null
+                    ? new PendingStart(pending.settings(), pending.lease())
+                    : pending;
             created = null;
-            pendingStart = pending;
             if (links != null) {
                 links.close();
             }

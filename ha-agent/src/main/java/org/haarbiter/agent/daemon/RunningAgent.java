@@ -208,6 +208,11 @@ final class RunningAgent {
         return node.loop().handedOverLease();
     }
 
+    /** See {@link AgentLoop#hasFencedBeforeStop}. */
+    boolean hasFencedBeforeStop() {
+        return node.loop().hasFencedBeforeStop();
+    }
+
     private Function<Request, Reply> metricsRoutes() {
         CollectorRegistry registry = new CollectorRegistry();
         new AgentMetrics(node).register(registry);

@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import java.io.IOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.file.Files;
@@ -19,6 +22,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntFunction;
 import org.haarbiter.agent.core.MemberIdentity;
+import org.haarbiter.agent.engine.Engine;
+import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.EngineSettings;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.memory.MemoryEngine;
@@ -30,8 +35,11 @@ import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.settings.Timing;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class AgentSupervisorTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
@@ -163,19 +171,7 @@ class AgentSupervisorTest {
             return settings.server().open();
         };
         IntFunction<AgentSupervisor.Version> withMetrics = port -> new AgentSupervisor.Version(
-                new AgentSettings(
-                        settings.identity(),
-                        settings.masters(),
-                        directory,
-                        new HostPort("127.0.0.1", port),
-                        null,
-                        settings.timing(),
-                        0,
-                        List.of(),
-                        engine,
-                        null,
-                        settings.log()),
-                "port " + port);
+                withEngine(settings, new HostPort("127.0.0.1", port), engine), "port " + port);
         AgentSupervisor supervisor =
                 new AgentSupervisor(withMetrics.apply(17_411), ServiceManager.none(), status -> {}, "a", NOW);
         await(supervisor::isReady);
@@ -194,6 +190,78 @@ class AgentSupervisorTest {
         await(() -> engines.get() == 2 && supervisor.isReady());
         supervisor.setDesired(null);
         supervisor.terminated().get();
+    }
+
+    /** A fence that a starved process cannot complete kills the server. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void slowReloadRunsStopHookUnlessTheStopHasFenced(boolean stopCanFence, @TempDir Path directory) throws Exception {
+        AgentSettings settings = writablePrimary(directory);
+        new EpochFile(directory).write(new EpochStamp(1, 1, 1, 1, "a"));
+        AtomicBoolean finished = new AtomicBoolean();
+        Semaphore engines = new Semaphore(1);
+        AgentSettings slow = withEngine(settings, null, () -> {
+            engines.acquireUninterruptibly();
+            // Until the stop, the server stays writable.
+            return fencingOnlyIf(
+                    () -> finished.get() || (stopCanFence && isFenceBeforeStop()),
+                    settings.server().open());
+        });
+        AgentSupervisor supervisor = new AgentSupervisor(
+                new AgentSupervisor.Version(slow, ""), ServiceManager.none(), status -> {}, "a", NOW);
+        await(supervisor::isReady);
+        await(() -> !isStopHookRunning());
+        try {
+            supervisor.setDesired(new AgentSupervisor.Version(slow, "touched"));
+            await(engines::hasQueuedThreads);
+
+            supervisor.checkLiveness(TIMEOUT.toMillis(), 0);
+            assertThat(isStopHookRunning()).isEqualTo(!stopCanFence);
+        } finally {
+            finished.set(true);
+            engines.release(3);
+            supervisor.setDesired(null);
+            supervisor.terminated().get();
+        }
+    }
+
+    private static Engine fencingOnlyIf(BooleanSupplier allowed, Engine engine) {
+        InvocationHandler handler = (proxy, method, arguments) -> {
+            if (method.getName().startsWith("fence") && !allowed.getAsBoolean()) {
+                throw new EngineException("the test rejects the fence");
+            }
+            try {
+                return method.invoke(engine, arguments);
+            } catch (InvocationTargetException e) {
+                throw Objects.requireNonNull(e.getCause());
+            }
+        };
+        return (Engine) Proxy.newProxyInstance(Engine.class.getClassLoader(), new Class<?>[] {Engine.class}, handler);
+    }
+
+    private static boolean isFenceBeforeStop() {
+        return StackWalker.getInstance()
+                .walk(frames -> frames.anyMatch(frame -> frame.getMethodName().equals("tryFence")));
+    }
+
+    private static boolean isStopHookRunning() {
+        return Thread.getAllStackTraces().keySet().stream()
+                .anyMatch(thread -> thread.getName().contains("fence-hook"));
+    }
+
+    private static AgentSettings withEngine(AgentSettings settings, @Nullable HostPort metrics, EngineSettings engine) {
+        return new AgentSettings(
+                settings.identity(),
+                settings.masters(),
+                settings.stateDirectory(),
+                metrics,
+                null,
+                settings.timing(),
+                0,
+                List.of(),
+                engine,
+                null,
+                settings.log());
     }
 
     private static boolean isListening(int port) {
