@@ -6,12 +6,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
+import java.sql.Connection;
+import java.sql.Statement;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.FutureTask;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 import org.haarbiter.agent.engine.Engine;
@@ -47,7 +50,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The certificates and the verification of an adoption, on servers that differ from the tutorial's. */
+/** The certificates, the verification and the restarts of an adoption, on servers that differ from the tutorial's. */
 @Tag("engines")
 class SqlSecurityPreparerIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -155,6 +158,40 @@ class SqlSecurityPreparerIT {
         preparer(1).applyOnline(Purpose.RELEASE, 2, TIMEOUT);
         assertThat(List.of(channel("SSL_Allowed"), channel("SSL_Verify_Server_Cert"), channel("SSL_CA_File")))
                 .containsExactly("No", "No", "");
+    }
+
+    /** The agent's own fence or seal can kill the session of a restart. */
+    @Test
+    void restartContinuesAfterItsSessionIsKilled() throws Exception {
+        start(MariadbServer::new, n -> List.of());
+        replicate("MASTER_SSL=0");
+        SqlServer replica = servers.get(1);
+        FutureTask<Void> restart = new FutureTask<>(() -> {
+            preparer(1).restart(Purpose.ADOPTION, true, TIMEOUT);
+            return null;
+        });
+        try (Connection client = servers.get(0).connectAsRoot();
+                Statement statement = client.createStatement()) {
+            // The restart waits until this table is gone.
+            statement.execute("SET sql_log_bin=1, binlog_format=STATEMENT");
+            statement.execute("CREATE TEMPORARY TABLE app.scratch (id INT)");
+            Polling.await("the replica has the table", TIMEOUT).until(() -> status("Slave_open_temp_tables") == 1);
+            long polls = status("Com_show_status");
+            new Thread(restart, "restart").start();
+            Polling.await("the restart waits", TIMEOUT).until(() -> status("Com_show_status") > polls + 5);
+            replica.executeAsRoot("KILL USER "
+                    + SqlContract.defaultSettings(replica, workDir).agent().user());
+        }
+        restart.get();
+        assertThat(status("Com_kill")).as("kills since the server's start").isZero();
+        Polling.await("the replica has connected", TIMEOUT)
+                .until(() -> channel("IO_Running").equals("Yes"));
+    }
+
+    private long status(String variable) throws Exception {
+        return Long.parseLong(servers.get(1)
+                .queryAsRoot("SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME='"
+                        + variable + "'"));
     }
 
     /** Starts a source and a replica, whose agents have the files that the masters would have issued. */

@@ -103,12 +103,13 @@ final class ServerRestart {
         return true;
     }
 
-    /** Starts the server, and returns a session that the caller closes. */
-    MysqlConnection start() throws EngineException {
+    /** Starts the server, and waits until it accepts the agent's login. */
+    void start() throws EngineException {
         local.settings().rebuild().commands().start(deadline.nanos());
         while (true) {
             try {
-                return local.openSession(deadline);
+                local.openSession(deadline).close();
+                return;
             } catch (MysqlException e) {
                 OnlineChanges.pause(
                         "the server accepts connections (" + e.getMessage() + "); see its error log", deadline);

@@ -38,6 +38,9 @@ public final class SqlPreparer implements ServerPreparer {
     private static final Logger LOG = LoggerFactory.getLogger(SqlPreparer.class);
     private static final Duration EVENT_CLEANUP_TIMEOUT = Duration.ofSeconds(5);
 
+    /** How many sessions one part of a restart may use. */
+    private static final int RESTART_SESSIONS = 3;
+
     private final LocalServer local;
     private final OriginalsRecorder originals;
     private final ServerCommands commands;
@@ -487,20 +490,18 @@ public final class SqlPreparer implements ServerPreparer {
 
     @Override
     public void restart(Purpose purpose, boolean resumeReplication, Duration timeout) throws EngineException {
-        String operation = "restarting the server";
         Deadline end = Deadline.after(timeout);
         ServerRestart restart = new ServerRestart(local, originals, end);
         boolean configured = local.isRunning();
         if (configured) {
-            withServer(
-                    operation, timeout, (server, session, deadline) -> restart.awaitNoTemporaryTables(server, session));
+            duringRestart(end, (server, session, deadline) -> restart.awaitNoTemporaryTables(server, session));
         }
         // A failover may have promoted the server by now. The lock prevents that between the next check and the stop.
         local.shutdownLock().lock();
         try {
             String instance = configured ? local.process().instance() : "";
             if (configured) {
-                withServer(operation, timeout, (server, session, deadline) -> {
+                duringRestart(end, (server, session, deadline) -> {
                     originals.recordAll(server, session, deadline);
                     restart.prepare(server, session, resumeReplication);
                     if (purpose == Purpose.ADOPTION) {
@@ -516,8 +517,8 @@ public final class SqlPreparer implements ServerPreparer {
         } finally {
             local.shutdownLock().unlock();
         }
-        try (MysqlConnection session = restart.start()) {
-            SqlServerState server = SqlServerState.read(session, end);
+        restart.start();
+        duringRestart(end, (server, session, deadline) -> {
             if (!isInstalled(managedLines(server))) {
                 // The server is still managed, and may crash as the primary before the release ends.
                 installManaged(server, session, end);
@@ -531,10 +532,28 @@ public final class SqlPreparer implements ServerPreparer {
             if (configured) {
                 verifyRestart(purpose, server);
             }
-        } catch (MysqlException e) {
-            throw new EngineException(operation + ": " + e.getMessage(), e);
-        }
+        });
         onChange.run();
+    }
+
+    /**
+     * Repeats a part of a restart if its session is lost, because a failed restart waits for an operator. This agent's
+     * own fence or seal kills a session that it has found logging in, since that may be a client's.
+     */
+    private void duringRestart(Deadline end, Task task) throws EngineException {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                withServer("restarting the server", end.remaining(), task);
+                return;
+            } catch (EngineException e) {
+                boolean lost = e.getCause() instanceof MysqlException cause
+                        && cause.kind() == MysqlException.Kind.CONNECTION_LOST;
+                if (!lost || attempt == RESTART_SESSIONS) {
+                    throw e;
+                }
+                LOG.info("{}; continuing with a new session", e.getMessage());
+            }
+        }
     }
 
     /** Prevents endless restarts for a setting that a restart does not change. */
