@@ -598,7 +598,7 @@ final class MemberProblemFinder {
             return Problem.warning(
                     ProblemCode.MEMBER_BEING_ADDED,
                     Problem.withPeriod("The new member cannot get the group's settings: " + error),
-                    "Fix the cause. The agent retries.");
+                    "Fix the cause. After a failed restart, start the server and restart its agent; the agent retries any other change.");
         }
         return Problem.info(
                 ProblemCode.MEMBER_BEING_ADDED,
