@@ -7,6 +7,8 @@ import java.nio.file.Path;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
 import java.sql.Connection;
+import java.sql.ResultSet;
+import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Clock;
 import java.time.Duration;
@@ -15,6 +17,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 import org.haarbiter.agent.engine.Engine;
@@ -22,6 +25,7 @@ import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerPreparer;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.RebuildSettings;
 import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
@@ -49,6 +53,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The certificates, the verification and the restarts of an adoption, on servers that differ from the tutorial's. */
 @Tag("engines")
@@ -161,10 +167,11 @@ class SqlSecurityPreparerIT {
     }
 
     /** The agent's own fence or seal can kill the session of a restart. */
-    @Test
-    void restartContinuesAfterItsSessionIsKilled() throws Exception {
-        start(MariadbServer::new, n -> List.of());
-        replicate("MASTER_SSL=0");
+    @ParameterizedTest(name = "MySQL: {0}")
+    @ValueSource(booleans = {true, false})
+    void restartContinuesAfterItsSessionIsKilled(boolean mysql) throws Exception {
+        start(mysql ? MysqlServer::new : MariadbServer::new, n -> List.of());
+        replicate(mysql ? "SOURCE_SSL=1" : "MASTER_SSL=0");
         SqlServer replica = servers.get(1);
         FutureTask<Void> restart = new FutureTask<>(() -> {
             preparer(1).restart(Purpose.ADOPTION, true, TIMEOUT);
@@ -175,12 +182,15 @@ class SqlSecurityPreparerIT {
             // The restart waits until this table is gone.
             statement.execute("SET sql_log_bin=1, binlog_format=STATEMENT");
             statement.execute("CREATE TEMPORARY TABLE app.scratch (id INT)");
-            Polling.await("the replica has the table", TIMEOUT).until(() -> status("Slave_open_temp_tables") == 1);
-            long polls = status("Com_show_status");
+            String tables = mysql ? "Replica_open_temp_tables" : "Slave_open_temp_tables";
+            Polling.await("the replica has the table", TIMEOUT).until(() -> status(tables) == 1);
+            // Each reading of the counter raises it too.
+            AtomicLong polls = new AtomicLong(status("Com_show_status"));
             new Thread(restart, "restart").start();
-            Polling.await("the restart waits", TIMEOUT).until(() -> status("Com_show_status") > polls + 5);
-            replica.executeAsRoot("KILL USER "
-                    + SqlContract.defaultSettings(replica, workDir).agent().user());
+            Polling.await("the restart waits", TIMEOUT)
+                    .until(() -> status("Com_show_status") > polls.incrementAndGet() + 5);
+            killAgentSessions(replica);
+            statement.execute("DROP TEMPORARY TABLE app.scratch");
         }
         restart.get();
         assertThat(status("Com_kill")).as("kills since the server's start").isZero();
@@ -188,10 +198,26 @@ class SqlSecurityPreparerIT {
                 .until(() -> channel("IO_Running").equals("Yes"));
     }
 
+    private void killAgentSessions(SqlServer server) throws Exception {
+        String agent = SqlContract.defaultSettings(server, workDir).agent().user();
+        String sessions = server.queryAsRoot(
+                "SELECT GROUP_CONCAT(ID) FROM information_schema.PROCESSLIST WHERE USER='" + agent + "'");
+        for (String session : sessions.split(",", -1)) {
+            try {
+                server.executeAsRoot("KILL " + session);
+            } catch (SQLException e) {
+                assertThat(e.getErrorCode()).as(e.getMessage()).isEqualTo(MysqlException.NO_SUCH_SESSION);
+            }
+        }
+    }
+
     private long status(String variable) throws Exception {
-        return Long.parseLong(servers.get(1)
-                .queryAsRoot("SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME='"
-                        + variable + "'"));
+        try (Connection connection = servers.get(1).connectAsRoot();
+                Statement statement = connection.createStatement();
+                ResultSet rows = statement.executeQuery("SHOW GLOBAL STATUS LIKE '" + variable + "'")) {
+            assertThat(rows.next()).as(variable).isTrue();
+            return rows.getLong(2);
+        }
     }
 
     /** Starts a source and a replica, whose agents have the files that the masters would have issued. */

@@ -36,6 +36,12 @@ public final class MysqlException extends Exception {
     public static final int TOO_MANY_CONNECTIONS = 1040;
     private static final int TOO_MANY_USER_CONNECTIONS = 1203;
 
+    /**
+     * What a killed session can receive before it is closed: ER_NEW_ABORTING_CONNECTION, ER_QUERY_INTERRUPTED,
+     * MariaDB's ER_CONNECTION_KILLED and MySQL's ER_SESSION_WAS_KILLED.
+     */
+    private static final Set<Integer> KILL_ERRORS = Set.of(1184, 1317, 1927, 3169);
+
     /** The kinds of failure, each of which implies a different server state. */
     public enum Kind {
         /** The server returned an error. */
@@ -88,6 +94,11 @@ public final class MysqlException extends Exception {
     /** The server's error code; 0 if there is none. */
     public int code() {
         return code;
+    }
+
+    /** True if the connection was closed, or the session or its statement was killed. A new session may succeed. */
+    public boolean isInterrupted() {
+        return kind == Kind.CONNECTION_LOST || KILL_ERRORS.contains(code);
     }
 
     /** True if the server rejected the login because of a connection limit. */

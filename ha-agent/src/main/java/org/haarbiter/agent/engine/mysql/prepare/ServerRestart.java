@@ -138,7 +138,7 @@ final class ServerRestart {
         try {
             session.run("SET GLOBAL " + name + "=" + SqlStep.literal(value), deadline);
         } catch (MysqlException e) {
-            if (e.kind() != MysqlException.Kind.REJECTED) {
+            if (e.kind() != MysqlException.Kind.REJECTED || e.isInterrupted()) {
                 throw e;
             }
             // Read-only variables such as log_bin_basename follow from the settings that the restart was for.

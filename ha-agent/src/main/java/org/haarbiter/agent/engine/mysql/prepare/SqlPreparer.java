@@ -521,13 +521,16 @@ public final class SqlPreparer implements ServerPreparer {
         duringRestart(end, (server, session, deadline) -> {
             if (!isInstalled(managedLines(server))) {
                 // The server is still managed, and may crash as the primary before the release ends.
-                installManaged(server, session, end);
+                installManaged(server, session, deadline);
             }
             if (purpose == Purpose.ADOPTION && !server.isMysql()) {
-                unloggedGtids.add(session.run("SELECT @@global.gtid_slave_pos", end)
+                unloggedGtids.add(session.run("SELECT @@global.gtid_slave_pos", deadline)
                         .get(0)
                         .text(0, 0));
             }
+        });
+        // A part of its own, because it starts replication: repeating it must not record a later position.
+        duringRestart(end, (server, session, deadline) -> {
             restart.finish(server, session);
             if (configured) {
                 verifyRestart(purpose, server);
@@ -546,8 +549,7 @@ public final class SqlPreparer implements ServerPreparer {
                 withServer("restarting the server", end.remaining(), task);
                 return;
             } catch (EngineException e) {
-                boolean lost = e.getCause() instanceof MysqlException cause
-                        && cause.kind() == MysqlException.Kind.CONNECTION_LOST;
+                boolean lost = e.getCause() instanceof MysqlException cause && cause.isInterrupted();
                 if (!lost || attempt == RESTART_SESSIONS) {
                     throw e;
                 }
