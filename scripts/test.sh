@@ -15,7 +15,7 @@ usage: scripts/test.sh [--full [--part 1/2|2/2] | --suite NAME...] [--resume] [-
                 engine contract and failovers of MySQL, MariaDB and Redis.
   --suite ci    What CI runs after the gate: the slower unit tests, 200 seeds, the formatting of all files, a crash rejoin, and a
                 tutorial on Debian hosts.
-  --suite NAME  One suite of the full tier, about 15 minutes or less after the build. May be repeated.
+  --suite NAME  One suite of the full tier; --list gives its minutes after the build. May be repeated.
   --full        All suites of the full tier. Every test belongs to exactly one.
   --part N/2    One half of them. After both halves, --full --resume reports on the whole tier.
   --resume      Skip what has passed in any checkout with the same inputs (scripts/suites.txt), privileges and servers. Those results
