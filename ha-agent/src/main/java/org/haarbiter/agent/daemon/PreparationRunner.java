@@ -92,6 +92,8 @@ final class PreparationRunner implements AutoCloseable {
     private volatile long dueNanos;
     private volatile @Nullable Result result;
     private volatile String instance = "";
+    /** True if the last goal has a role for the agent to enforce. */
+    private volatile boolean enforcesRole;
 
     // Confined to the loop thread.
     private @Nullable PreparationTask current;
@@ -121,6 +123,9 @@ final class PreparationRunner implements AutoCloseable {
     /** Starts the work that is due. Called with each heartbeat. */
     void update(@Nullable Goal goal, MemberReport report) {
         instance = report.instance();
+        if (goal != null) {
+            enforcesRole = goal.role() != TargetRole.OBSERVE;
+        }
         ClusterNode node = report.node();
         PreparationTask task = goal == null || (node != null && !node.elected()) ? null : goal.task();
         current = task;
@@ -288,7 +293,7 @@ final class PreparationRunner implements AutoCloseable {
 
     private void restartAndForget(ServerPreparer preparer, Restart restart) throws EngineException, IOException {
         try {
-            preparer.restart(restart.purpose(), restart.resumeReplication(), RESTART_TIMEOUT);
+            preparer.restart(restart.purpose(), () -> restart.resumeReplication() && !enforcesRole, RESTART_TIMEOUT);
         } finally {
             if (!executor.isShutdown()) {
                 DurableFiles.delete(restartFile);

@@ -3,6 +3,7 @@ package org.haarbiter.agent.engine;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Purpose;
@@ -56,10 +57,11 @@ public interface ServerPreparer {
      * Restarts a server that is not the primary, so that the changes that need a restart take effect. The server starts
      * read-only.
      *
-     * @param resumeReplication true if the agent enforces no role, so that this method must let the server replicate
-     *     and serve reads as it did before the restart
+     * @param resumeReplication true while the agent enforces no role, so that this method must let the server replicate
+     *     and serve reads as it did before the restart. It can turn false meanwhile, because
+     *     {@code hactl promote} adopts a group at once
      */
-    void restart(Purpose purpose, boolean resumeReplication, Duration timeout) throws EngineException;
+    void restart(Purpose purpose, BooleanSupplier resumeReplication, Duration timeout) throws EngineException;
 
     /**
      * Deletes the stored original values and the engine's files in the data directory, once a release has no changes

@@ -83,7 +83,16 @@ class StartHookHandlerTest {
 
     /** Sends two heartbeats, a minute apart. */
     private void run(ServerState state, Goal goal, boolean connected) {
-        MemberReport report = new MemberReport(
+        MemberReport report = report(state, waitingMillis);
+        for (int i = 0; i < 2; i++) {
+            handler.onGoal(goal);
+            handler.onHeartbeat(report, goal, connected);
+            nowNanos += 60_000_000_000L;
+        }
+    }
+
+    static MemberReport report(ServerState state, long waitingMillis) {
+        return new MemberReport(
                 new MemberReport.Identity(
                         "g", "db1", "north", "mysql", ReplicationProtocol.MYSQL, new HostPort("db1", 1)),
                 new ServerStatus(state, "", "process", "", "", false),
@@ -101,11 +110,6 @@ class StartHookHandlerTest {
                 CheckResults.NONE,
                 null,
                 VirtualIpStatus.NONE);
-        for (int i = 0; i < 2; i++) {
-            handler.onGoal(goal);
-            handler.onHeartbeat(report, goal, connected);
-            nowNanos += 60_000_000_000L;
-        }
     }
 
     @Test

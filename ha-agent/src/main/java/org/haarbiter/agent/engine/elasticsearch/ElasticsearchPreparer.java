@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ServerPreparer;
 import org.haarbiter.common.http.HttpClientException;
@@ -105,7 +106,7 @@ final class ElasticsearchPreparer implements ServerPreparer {
     }
 
     @Override
-    public void restart(Purpose purpose, boolean resumeReplication, Duration timeout) throws EngineException {
+    public void restart(Purpose purpose, BooleanSupplier resumeReplication, Duration timeout) throws EngineException {
         throw new EngineException("The agent does not restart Elasticsearch: no change needs it.");
     }
 

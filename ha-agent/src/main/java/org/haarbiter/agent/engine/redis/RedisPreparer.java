@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.haarbiter.agent.engine.EngineException;
@@ -418,7 +419,7 @@ final class RedisPreparer implements ServerPreparer {
     }
 
     @Override
-    public void restart(Purpose purpose, boolean resumeReplication, Duration timeout) throws EngineException {
+    public void restart(Purpose purpose, BooleanSupplier resumeReplication, Duration timeout) throws EngineException {
         throw new EngineException(
                 "The agent does not restart Redis: no change needs it, and the server could lose its data.");
     }

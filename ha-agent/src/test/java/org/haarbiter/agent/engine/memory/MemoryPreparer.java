@@ -6,6 +6,7 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ServerPreparer;
@@ -64,7 +65,7 @@ public final class MemoryPreparer implements ServerPreparer {
     }
 
     @Override
-    public void restart(Purpose purpose, boolean resumeReplication, Duration timeout) throws EngineException {
+    public void restart(Purpose purpose, BooleanSupplier resumeReplication, Duration timeout) throws EngineException {
         server.kill();
         try {
             startAllowed.await();
@@ -74,7 +75,7 @@ public final class MemoryPreparer implements ServerPreparer {
         }
         apply(purpose, Method.RESTART);
         server.restart();
-        if (resumeReplication) {
+        if (resumeReplication.getAsBoolean()) {
             server.serve();
         }
     }

@@ -17,7 +17,9 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 import org.haarbiter.agent.engine.Engine;
@@ -51,6 +53,7 @@ import org.haarbiter.testkit.server.SqlServer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -82,13 +85,13 @@ class SqlSecurityPreparerIT {
     void newestMariadbReplicatesInEveryStateAndRejectsARevokedSource() throws Exception {
         start(spec -> new MariadbServer(spec, ServerBinaries.newestMariadb()), n -> List.of("ssl"));
         assertThat(plan(1, Purpose.ADOPTION)).contains("ssl_cert", "MASTER_SSL_VERIFY_SERVER_CERT");
-        preparer(0).restart(Purpose.ADOPTION, false, TIMEOUT);
+        preparer(0).restart(Purpose.ADOPTION, () -> false, TIMEOUT);
         replicate("MASTER_SSL=1, MASTER_SSL_VERIFY_SERVER_CERT=1");
 
         // A failover to the member without a certificate would break replication.
         changeVerification(0, Purpose.ADOPTION);
         assertThat(plan(0, Purpose.ADOPTION)).doesNotContain("MASTER_SSL_VERIFY_SERVER_CERT");
-        preparer(1).restart(Purpose.ADOPTION, true, TIMEOUT);
+        preparer(1).restart(Purpose.ADOPTION, () -> true, TIMEOUT);
         assertThat(plan(0, Purpose.ADOPTION)).contains("MASTER_SSL_VERIFY_SERVER_CERT");
         awaitRunning(1);
         changeVerification(1, Purpose.ADOPTION);
@@ -112,7 +115,7 @@ class SqlSecurityPreparerIT {
             preparer(n).configure(Purpose.ADOPTION, TIMEOUT);
         }
         reconnect();
-        preparer(1).restart(Purpose.ADOPTION, true, TIMEOUT);
+        preparer(1).restart(Purpose.ADOPTION, () -> true, TIMEOUT);
         assertThat(servers.get(1).queryAsRoot("SELECT CONCAT(@@ssl_cert, ' ', @@ssl_ca)"))
                 .isEqualTo(".ha-arbiter-server.pem .ha-arbiter-client-ca.pem");
         Path data = servers.get(1).dataDir();
@@ -169,12 +172,28 @@ class SqlSecurityPreparerIT {
     /** The agent's own fence or seal can kill the session of a restart. */
     @ParameterizedTest(name = "MySQL: {0}")
     @ValueSource(booleans = {true, false})
-    void restartContinuesAfterItsSessionIsKilled(boolean mysql) throws Exception {
+    void restartContinuesAfterItsSessionIsKilled(boolean mysql) throws Throwable {
+        restartReplica(mysql, () -> true, () -> killAgentSessions(servers.get(1)));
+        assertThat(status("Com_kill")).as("kills since the server's start").isZero();
+        Polling.await("the replica has connected", TIMEOUT)
+                .until(() -> channel("IO_Running").equals("Yes"));
+    }
+
+    /** The agent may have sealed the server by then. */
+    @ParameterizedTest(name = "MySQL: {0}")
+    @ValueSource(booleans = {true, false})
+    void restartLeavesTheRoleToAnAgentThatHasTakenOver(boolean mysql) throws Throwable {
+        AtomicBoolean unmanaged = new AtomicBoolean(true);
+        restartReplica(mysql, unmanaged::get, () -> unmanaged.set(false));
+        assertThat(channel("IO_Running")).isEqualTo("No");
+    }
+
+    /** Restarts the replica of a new group, and runs the event after the restart has begun. */
+    private void restartReplica(boolean mysql, BooleanSupplier resumeReplication, Executable event) throws Throwable {
         start(mysql ? MysqlServer::new : MariadbServer::new, n -> List.of());
         replicate(mysql ? "SOURCE_SSL=1" : "MASTER_SSL=0");
-        SqlServer replica = servers.get(1);
         FutureTask<Void> restart = new FutureTask<>(() -> {
-            preparer(1).restart(Purpose.ADOPTION, true, TIMEOUT);
+            preparer(1).restart(Purpose.ADOPTION, resumeReplication, TIMEOUT);
             return null;
         });
         try (Connection client = servers.get(0).connectAsRoot();
@@ -189,13 +208,10 @@ class SqlSecurityPreparerIT {
             new Thread(restart, "restart").start();
             Polling.await("the restart waits", TIMEOUT)
                     .until(() -> status("Com_show_status") > polls.incrementAndGet() + 5);
-            killAgentSessions(replica);
+            event.execute();
             statement.execute("DROP TEMPORARY TABLE app.scratch");
         }
         restart.get();
-        assertThat(status("Com_kill")).as("kills since the server's start").isZero();
-        Polling.await("the replica has connected", TIMEOUT)
-                .until(() -> channel("IO_Running").equals("Yes"));
     }
 
     private void killAgentSessions(SqlServer server) throws Exception {

@@ -1,8 +1,10 @@
 package org.haarbiter.agent.engine.mysql.prepare;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.haarbiter.agent.engine.EngineException;
@@ -117,18 +119,37 @@ final class ServerRestart {
         }
     }
 
-    /** Applies what {@link #prepare} has stored. */
-    void finish(SqlServerState server, MysqlConnection session) throws EngineException, MysqlException {
+    /**
+     * Applies what {@link #prepare} has stored. The caller has held {@link LocalServer#shutdownLock} since it read the
+     * server's state.
+     *
+     * @param restoreRole false once the agent decides the server's role. The role's variables and the default
+     *     channel then stay as they are, because restoring them could undo a fence, a seal or a promotion
+     */
+    void finish(SqlServerState server, MysqlConnection session, BooleanSupplier restoreRole)
+            throws EngineException, MysqlException {
         SqlOriginals stored = originals.read();
+        List<String> roleVariables = new ArrayList<>(server.roleVariables());
+        if (!server.isMysql() && !server.isOn("read_only")) {
+            // A MariaDB primary must write with the ID that its promotion has set; see ServerIdReplacer.
+            roleVariables.add("server_id");
+        }
         for (String line : stored.get(SqlOriginals.RESTART_VARIABLES).lines().toList()) {
             String name = line.substring(0, line.indexOf('='));
             String value = line.substring(name.length() + 1);
-            if (!server.variables().getOrDefault(name, value).equals(value)) {
+            if (!server.variables().getOrDefault(name, value).equals(value)
+                    && (!roleVariables.contains(name) || restoreRole.getAsBoolean())) {
                 carryOver(session, name, value);
             }
         }
-        if (stored.has(SqlOriginals.RESTART_SQL)) {
-            session.run(stored.get(SqlOriginals.RESTART_SQL), deadline);
+        List<String> statements =
+                new ArrayList<>(List.of(stored.get(SqlOriginals.RESTART_SQL).split(";", -1)));
+        if (!restoreRole.getAsBoolean()) {
+            statements.removeAll(server.defaultChannelStartSql());
+        }
+        String startSql = String.join(";", statements);
+        if (!startSql.isEmpty()) {
+            session.run(startSql, deadline);
         }
         originals.put(SqlOriginals.RESTART_VARIABLES, "");
         originals.put(SqlOriginals.RESTART_SQL, "");

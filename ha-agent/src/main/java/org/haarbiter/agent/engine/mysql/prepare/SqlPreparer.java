@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.haarbiter.agent.engine.EngineException;
@@ -489,7 +490,7 @@ public final class SqlPreparer implements ServerPreparer {
     }
 
     @Override
-    public void restart(Purpose purpose, boolean resumeReplication, Duration timeout) throws EngineException {
+    public void restart(Purpose purpose, BooleanSupplier resumeReplication, Duration timeout) throws EngineException {
         Deadline end = Deadline.after(timeout);
         ServerRestart restart = new ServerRestart(local, originals, end);
         boolean configured = local.isRunning();
@@ -503,7 +504,7 @@ public final class SqlPreparer implements ServerPreparer {
             if (configured) {
                 duringRestart(end, (server, session, deadline) -> {
                     originals.recordAll(server, session, deadline);
-                    restart.prepare(server, session, resumeReplication);
+                    restart.prepare(server, session, resumeReplication.getAsBoolean());
                     if (purpose == Purpose.ADOPTION) {
                         installManaged(server, session, deadline);
                     } else {
@@ -530,12 +531,17 @@ public final class SqlPreparer implements ServerPreparer {
             }
         });
         // A part of its own, because it starts replication: repeating it must not record a later position.
-        duringRestart(end, (server, session, deadline) -> {
-            restart.finish(server, session);
-            if (configured) {
-                verifyRestart(purpose, server);
-            }
-        });
+        local.shutdownLock().lock();
+        try {
+            duringRestart(end, (server, session, deadline) -> {
+                restart.finish(server, session, resumeReplication);
+                if (configured) {
+                    verifyRestart(purpose, server);
+                }
+            });
+        } finally {
+            local.shutdownLock().unlock();
+        }
         onChange.run();
     }
 

@@ -219,6 +219,13 @@ public final class SqlServerState {
         return statements;
     }
 
+    /** Every statement that {@link #resumeSql} can return for the default channel. */
+    List<String> defaultChannelStartSql() {
+        return Stream.of("", "IO_THREAD", "SQL_THREAD")
+                .map(thread -> "START " + threadClause("", thread))
+                .toList();
+    }
+
     private String threadClause(String channel, String thread) {
         String name = SqlLiterals.quote(channel);
         return isMysql()
