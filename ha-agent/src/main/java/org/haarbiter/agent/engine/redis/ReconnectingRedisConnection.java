@@ -1,8 +1,10 @@
 package org.haarbiter.agent.engine.redis;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,9 +14,19 @@ import org.jspecify.annotations.Nullable;
 final class ReconnectingRedisConnection implements AutoCloseable {
     private static final List<String[]> INFO_SERVER = List.<String[]>of(new String[] {"INFO", "server"});
 
+    /** For how long a login is resumed. A new connection then avoids TCP's growing delays between retransmissions. */
+    private static final Duration LOGIN_LIFETIME = Duration.ofSeconds(5);
+
+    /**
+     * A login that later calls resume after a timeout. A fence waits in short intervals, so it would otherwise never
+     * log in to a slow server, and would kill it.
+     */
+    private record Login(RedisConnection connection, String instance, Deadline expiry) {}
+
     private final RedisConnections connections;
     private final ReentrantLock lock = new ReentrantLock();
     private @Nullable RedisConnection connection;
+    private @Nullable Login login;
     private volatile String instance = "";
 
     /** A task that uses the connection. */
@@ -111,11 +123,25 @@ final class ReconnectingRedisConnection implements AutoCloseable {
         if (current != null && instance.equals(server.instance())) {
             return current;
         }
-        disconnect();
-        RedisConnection fresh = connections.open(deadlineNanos);
+        Login attempt = login;
+        if (attempt == null
+                || !attempt.instance().equals(server.instance())
+                || attempt.expiry().hasPassed()) {
+            disconnect();
+            attempt = new Login(
+                    connections.openWithoutLogin(deadlineNanos), server.instance(), Deadline.after(LOGIN_LIFETIME));
+            login = attempt;
+        }
+        RedisConnection fresh = attempt.connection();
         try {
+            if (!fresh.isReady()) {
+                fresh.login(deadlineNanos);
+            }
+            if (!fresh.hasOutstanding()) {
+                fresh.send(INFO_SERVER);
+            }
             // A server that is busy with a script does not report its run ID, but the command must proceed anyway.
-            Object reply = fresh.exchange(deadlineNanos, INFO_SERVER).get(0);
+            Object reply = fresh.await(deadlineNanos).get(0);
             if (reply instanceof byte[] info
                     && !server.runId().isEmpty()
                     && !ServerInfo.parse(RedisConnection.text(info))
@@ -125,15 +151,22 @@ final class ReconnectingRedisConnection implements AutoCloseable {
                 throw RedisException.lost("a different server process now listens at the address");
             }
         } catch (RedisException e) {
-            fresh.close();
+            if (e.kind() != RedisException.Kind.NO_RESPONSE) {
+                disconnect();
+            }
             throw e;
         }
+        login = null;
         connection = fresh;
         instance = server.instance();
         return fresh;
     }
 
     private void disconnect() {
+        if (login != null) {
+            login.connection().close();
+            login = null;
+        }
         RedisConnection current = connection;
         connection = null;
         instance = "";

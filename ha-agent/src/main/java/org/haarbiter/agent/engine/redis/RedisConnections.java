@@ -125,18 +125,22 @@ final class RedisConnections {
 
     /** Connects and logs in. */
     RedisConnection open(long deadlineNanos) throws RedisException {
-        RedisConnection connection;
-        try {
-            connection = connect(deadlineNanos);
-        } catch (IOException e) {
-            throw RedisException.lost("cannot connect to " + settings.address() + ": " + ErrorText.of(e));
-        }
+        RedisConnection connection = openWithoutLogin(deadlineNanos);
         try {
             connection.login(deadlineNanos);
             return connection;
         } catch (RedisException e) {
             connection.close();
             throw e;
+        }
+    }
+
+    /** Connects; call {@link RedisConnection#login} next. */
+    RedisConnection openWithoutLogin(long deadlineNanos) throws RedisException {
+        try {
+            return connect(deadlineNanos);
+        } catch (IOException e) {
+            throw RedisException.lost("cannot connect to " + settings.address() + ": " + ErrorText.of(e));
         }
     }
 

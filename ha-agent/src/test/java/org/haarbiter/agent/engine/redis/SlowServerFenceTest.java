@@ -30,6 +30,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Fences a fake Redis primary that responds slowly. A child process stands in for the server's, so a kill is harmless.
@@ -43,6 +45,7 @@ class SlowServerFenceTest {
 
     private final List<String> commands = new CopyOnWriteArrayList<>();
     private volatile boolean hung;
+    private volatile boolean slowLogin;
     private Process process;
 
     @TempDir
@@ -58,8 +61,11 @@ class SlowServerFenceTest {
         process.destroyForcibly();
     }
 
-    @Test
-    void fencesSlowPrimaryAndDisconnectsClients() throws Exception {
+    /** Just after the agent's start, the fence must log in first, which takes several of its intervals too. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void fencesSlowPrimaryAndDisconnectsClients(boolean mustLogIn) throws Exception {
+        slowLogin = mustLogIn;
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(10);
 
         fence(() -> Math.max(0, deadline - System.nanoTime()));
@@ -111,7 +117,9 @@ class SlowServerFenceTest {
                         settings, connections, () -> redisProcess, List.of(), connectionReset, lossEstimator);
                 RedisProbe probe = new RedisProbe(settings, connections, exitHandler, housekeeper, lossEstimator);
                 probe.monitor().attach(redisProcess);
-                connection.prepare(redisProcess, System.nanoTime() + TimeUnit.SECONDS.toNanos(30));
+                if (!slowLogin) {
+                    connection.prepare(redisProcess, System.nanoTime() + TimeUnit.SECONDS.toNanos(30));
+                }
                 new RedisOperations(settings, connections, probe, exitHandler, connectionReset, connection, connection)
                         .fence(gracePeriod);
             }
@@ -135,7 +143,9 @@ class SlowServerFenceTest {
                 if (hung && commands.contains("INFO replication")) {
                     continue;
                 }
-                if (command.equals("INFO replication") || command.equals(STOP_WRITES)) {
+                if (command.equals("INFO replication")
+                        || command.equals(STOP_WRITES)
+                        || (slowLogin && (command.startsWith("AUTH") || command.equals("INFO server")))) {
                     Thread.sleep(DELAY_MILLIS);
                 }
                 client.getOutputStream().write(response(command).getBytes(StandardCharsets.UTF_8));

@@ -1,6 +1,7 @@
 package org.haarbiter.agent.engine.mysql.client;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
@@ -20,6 +21,17 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
      */
     static final String INIT_SQL = "SET SESSION lock_wait_timeout=1, SESSION wait_timeout=31536000";
 
+    private static final ResumableQuery INIT_QUERY = new ResumableQuery(INIT_SQL);
+
+    /** For how long a login is resumed. Below the default {@code connect_timeout}, at which the server ends it. */
+    private static final Duration LOGIN_LIFETIME = Duration.ofSeconds(5);
+
+    /**
+     * A login that later calls resume after a timeout. A fence waits in short intervals, so it would otherwise never
+     * log in to a slow server, and would kill it.
+     */
+    private record Login(MysqlConnection session, String instance, Deadline expiry) {}
+
     private final MysqlSettings settings;
     private final ReentrantLock lock = new ReentrantLock();
     private volatile @Nullable MysqlConnection session;
@@ -29,6 +41,9 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
 
     /** The process with which {@link #closer} is registered. */
     private @Nullable ServerProcess registeredWith;
+
+    /** The unfinished login; null if there is none. Guarded by {@link #lock}. */
+    private @Nullable Login login;
 
     /** A task that uses the session. */
     @FunctionalInterface
@@ -151,6 +166,41 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
         if (current != null && instance.equals(server.instance())) {
             return current;
         }
+        Login attempt = login;
+        if (attempt == null
+                || !attempt.instance().equals(server.instance())
+                || attempt.expiry().hasPassed()) {
+            attempt = beginLogin(server);
+        }
+        MysqlConnection newSession = attempt.session();
+        try {
+            if (!server.isIndirect() && newSession.peerPid() != server.pid()) {
+                throw MysqlException.connectionLost("another process serves " + settings.socket() + " now");
+            }
+            newSession.login(deadline);
+            newSession.run(INIT_QUERY, deadline);
+            // The socket outlives the process, so the response is known to be from this process only if it is still
+            // running.
+            if (server.isIndirect() && server.pollExit() != null) {
+                throw MysqlException.connectionLost("another process serves " + settings.socket() + " now");
+            }
+        } catch (MysqlException e) {
+            if (e.kind() != MysqlException.Kind.TIMEOUT) {
+                disconnect();
+            }
+            throw e;
+        } catch (IOException e) {
+            disconnect();
+            throw MysqlException.connectionLost(ErrorText.of(e));
+        }
+        login = null;
+        session = newSession;
+        instance = server.instance();
+        connectionId = newSession.connectionId();
+        return newSession;
+    }
+
+    private Login beginLogin(ServerProcess server) throws MysqlException {
         disconnect();
         if (server.isIndirect() && (server.pollExit() != null || server.hasClosedInheritedListener())) {
             throw MysqlException.connectionLost(
@@ -163,27 +213,11 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
         } catch (IOException e) {
             throw MysqlException.connectionLost(ErrorText.of(e));
         }
-        try {
-            if (!server.isIndirect() && newSession.peerPid() != server.pid()) {
-                throw MysqlException.connectionLost("another process serves " + settings.socket() + " now");
-            }
-            newSession.login(deadline);
-            newSession.run(INIT_SQL, deadline);
-            // The socket outlives the process, so the response is known to be from this process only if it is still
-            // running.
-            if (server.isIndirect() && server.pollExit() != null) {
-                throw MysqlException.connectionLost("another process serves " + settings.socket() + " now");
-            }
-        } catch (MysqlException | IOException e) {
-            newSession.close();
-            throw e instanceof MysqlException cause ? cause : MysqlException.connectionLost(ErrorText.of(e));
-        }
-        session = newSession;
+        Login begun = new Login(newSession, server.instance(), Deadline.after(LOGIN_LIFETIME));
+        login = begun;
         server.addSession(closer);
         registeredWith = server;
-        instance = server.instance();
-        connectionId = newSession.connectionId();
-        return newSession;
+        return begun;
     }
 
     private void disconnectIfIdle() {
@@ -200,6 +234,10 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
         if (registeredWith != null) {
             registeredWith.removeSession(closer);
             registeredWith = null;
+        }
+        if (login != null) {
+            login.session().close();
+            login = null;
         }
         MysqlConnection current = session;
         session = null;
