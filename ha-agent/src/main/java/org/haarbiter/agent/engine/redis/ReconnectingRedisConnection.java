@@ -6,12 +6,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A dedicated connection that stays open, since a server at its connection limit rejects new ones. Reconnects after a
  * connection loss or a server restart. Thread-safe: callers use it one at a time, each within its own deadline.
  */
 final class ReconnectingRedisConnection implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ReconnectingRedisConnection.class);
     private static final List<String[]> INFO_SERVER = List.<String[]>of(new String[] {"INFO", "server"});
 
     /** For how long a login is resumed. A new connection then avoids TCP's growing delays between retransmissions. */
@@ -124,15 +127,27 @@ final class ReconnectingRedisConnection implements AutoCloseable {
             return current;
         }
         Login attempt = login;
-        if (attempt == null
-                || !attempt.instance().equals(server.instance())
-                || attempt.expiry().hasPassed()) {
-            disconnect();
-            attempt = new Login(
-                    connections.openWithoutLogin(deadlineNanos), server.instance(), Deadline.after(LOGIN_LIFETIME));
-            login = attempt;
+        if (attempt != null
+                && attempt.instance().equals(server.instance())
+                && !attempt.expiry().hasPassed()) {
+            try {
+                return finishLogin(server, attempt.connection(), deadlineNanos);
+            } catch (RedisException e) {
+                if (e.kind() == RedisException.Kind.NO_RESPONSE) {
+                    throw e;
+                }
+                // The cause, such as maxclients, may be gone by now.
+                LOG.debug("a resumed login has failed", e);
+            }
         }
-        RedisConnection fresh = attempt.connection();
+        disconnect();
+        RedisConnection fresh = connections.beginConnect(deadlineNanos);
+        login = new Login(fresh, server.instance(), Deadline.after(LOGIN_LIFETIME));
+        return finishLogin(server, fresh, deadlineNanos);
+    }
+
+    private RedisConnection finishLogin(RedisProcess server, RedisConnection fresh, long deadlineNanos)
+            throws RedisException {
         try {
             if (!fresh.isReady()) {
                 fresh.login(deadlineNanos);

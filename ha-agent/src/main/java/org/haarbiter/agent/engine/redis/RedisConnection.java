@@ -1,6 +1,7 @@
 package org.haarbiter.agent.engine.redis;
 
 import java.io.IOException;
+import java.net.SocketTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -96,6 +97,14 @@ final class RedisConnection implements AutoCloseable {
      *     would continue as the default user
      */
     void login(long deadlineNanos) throws RedisException {
+        socket.setDeadline(deadlineNanos);
+        try {
+            socket.handshake();
+        } catch (SocketTimeoutException e) {
+            throw RedisException.noResponse("timed out waiting for the TLS handshake");
+        } catch (IOException e) {
+            throw connections.connectFailure(e);
+        }
         if (!hasOutstanding()) {
             send(List.of(
                     new String[] {"AUTH", connections.user(), connections.password()}, new String[] {"CLIENT", "ID"}));

@@ -58,10 +58,25 @@ final class RedisConnections {
 
     /** Connects without logging in. */
     RedisConnection connect(long deadlineNanos) throws IOException {
+        return new RedisConnection(this, openSocket(deadlineNanos).handshakeOrClose());
+    }
+
+    /** Connects, and leaves a TLS handshake to {@link RedisConnection#login}, which can resume it. */
+    RedisConnection beginConnect(long deadlineNanos) throws RedisException {
+        try {
+            return new RedisConnection(this, openSocket(deadlineNanos));
+        } catch (IOException e) {
+            throw connectFailure(e);
+        }
+    }
+
+    RedisException connectFailure(IOException cause) {
+        return RedisException.lost("cannot connect to " + settings.address() + ": " + ErrorText.of(cause));
+    }
+
+    private ResumableSocket openSocket(long deadlineNanos) throws IOException {
         if (remote) {
-            return new RedisConnection(
-                    this,
-                    ResumableSocket.connect(settings.address(), remoteTls, true, new ReplySizeLimit(), deadlineNanos));
+            return ResumableSocket.connect(settings.address(), remoteTls, true, new ReplySizeLimit(), deadlineNanos);
         }
         TlsSettings tlsSettings = settings.tls();
         SSLContext context = null;
@@ -82,15 +97,13 @@ final class RedisConnections {
             }
             localAddress = resolved;
         }
-        return new RedisConnection(
-                this,
-                ResumableSocket.connect(
-                        settings.address(),
-                        resolved,
-                        context,
-                        tlsSettings != null && tlsSettings.verifyHost(),
-                        null,
-                        deadlineNanos));
+        return ResumableSocket.beginConnect(
+                settings.address(),
+                resolved,
+                context,
+                tlsSettings != null && tlsSettings.verifyHost(),
+                null,
+                deadlineNanos);
     }
 
     /**
@@ -125,22 +138,18 @@ final class RedisConnections {
 
     /** Connects and logs in. */
     RedisConnection open(long deadlineNanos) throws RedisException {
-        RedisConnection connection = openWithoutLogin(deadlineNanos);
+        RedisConnection connection;
+        try {
+            connection = connect(deadlineNanos);
+        } catch (IOException e) {
+            throw connectFailure(e);
+        }
         try {
             connection.login(deadlineNanos);
             return connection;
         } catch (RedisException e) {
             connection.close();
             throw e;
-        }
-    }
-
-    /** Connects; call {@link RedisConnection#login} next. */
-    RedisConnection openWithoutLogin(long deadlineNanos) throws RedisException {
-        try {
-            return connect(deadlineNanos);
-        } catch (IOException e) {
-            throw RedisException.lost("cannot connect to " + settings.address() + ": " + ErrorText.of(e));
         }
     }
 

@@ -27,6 +27,7 @@ final class ResumableSocket extends Socket {
     private final Input input;
     private final @Nullable ReplySizeLimit sizeLimit;
     private volatile long deadlineNanos;
+    private boolean handshakeDone;
 
     /**
      * Wraps an existing connection.
@@ -52,11 +53,15 @@ final class ResumableSocket extends Socket {
             @Nullable ReplySizeLimit sizeLimit,
             long deadlineNanos)
             throws IOException {
-        return connect(address, InetAddress.getByName(address.host()), tls, verifyHost, sizeLimit, deadlineNanos);
+        return beginConnect(address, InetAddress.getByName(address.host()), tls, verifyHost, sizeLimit, deadlineNanos)
+                .handshakeOrClose();
     }
 
-    /** Connects to an address that is already resolved. TLS verifies the host of {@code address}. */
-    static ResumableSocket connect(
+    /**
+     * Connects to an address that is already resolved; call {@link #handshake} next. TLS verifies the host of
+     * {@code address}.
+     */
+    static ResumableSocket beginConnect(
             HostPort address,
             InetAddress resolved,
             @Nullable SSLContext tls,
@@ -71,14 +76,14 @@ final class ResumableSocket extends Socket {
             plain.connect(new InetSocketAddress(resolved, address.port()), remainingMillis(deadlineNanos));
             plain.setSoTimeout(remainingMillis(deadlineNanos));
             return new ResumableSocket(
-                    tls == null ? plain : startTls(plain, address, tls, verifyHost), sizeLimit, deadlineNanos);
+                    tls == null ? plain : wrapInTls(plain, address, tls, verifyHost), sizeLimit, deadlineNanos);
         } catch (IOException e) {
             plain.close();
             throw e;
         }
     }
 
-    private static Socket startTls(Socket plain, HostPort address, SSLContext tls, boolean verifyHost)
+    private static Socket wrapInTls(Socket plain, HostPort address, SSLContext tls, boolean verifyHost)
             throws IOException {
         SSLSocket sslSocket =
                 (SSLSocket) tls.getSocketFactory().createSocket(plain, address.host(), address.port(), true);
@@ -88,8 +93,31 @@ final class ResumableSocket extends Socket {
             parameters.setEndpointIdentificationAlgorithm("HTTPS");
         }
         sslSocket.setSSLParameters(parameters);
-        sslSocket.startHandshake();
         return sslSocket;
+    }
+
+    /**
+     * Completes the TLS handshake, if one is due.
+     *
+     * @throws SocketTimeoutException at the read deadline; another call resumes the handshake
+     */
+    void handshake() throws IOException {
+        if (!handshakeDone && socket instanceof SSLSocket sslSocket) {
+            sslSocket.setSoTimeout(remainingMillis(deadlineNanos));
+            sslSocket.startHandshake();
+            handshakeDone = true;
+        }
+    }
+
+    /** Completes the {@link #handshake} and returns this socket, or closes it after any failure. */
+    ResumableSocket handshakeOrClose() throws IOException {
+        try {
+            handshake();
+            return this;
+        } catch (IOException e) {
+            close();
+            throw e;
+        }
     }
 
     /** When the peer's certificate is valid; null without TLS. */
@@ -223,6 +251,11 @@ final class ResumableSocket extends Socket {
 
     @Override
     public synchronized void close() throws IOException {
-        socket.close();
+        try (socket) {
+            if (!socket.isClosed()) {
+                // Closing TLS waits for more input until the last read's timeout, which would delay a fence.
+                socket.setSoTimeout(1);
+            }
+        }
     }
 }

@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import javax.net.ServerSocketFactory;
 import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
@@ -25,13 +26,17 @@ import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.tls.TestCa;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.tls.TlsSettings;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Fences a fake Redis primary that responds slowly. A child process stands in for the server's, so a kill is harmless.
@@ -46,6 +51,7 @@ class SlowServerFenceTest {
     private final List<String> commands = new CopyOnWriteArrayList<>();
     private volatile boolean hung;
     private volatile boolean slowLogin;
+    private @Nullable TlsSettings tls;
     private Process process;
 
     @TempDir
@@ -63,9 +69,10 @@ class SlowServerFenceTest {
 
     /** Just after the agent's start, the fence must log in first, which takes several of its intervals too. */
     @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void fencesSlowPrimaryAndDisconnectsClients(boolean mustLogIn) throws Exception {
+    @CsvSource({"false, false", "true, false", "true, true"})
+    void fencesSlowPrimaryAndDisconnectsClients(boolean mustLogIn, boolean useTls) throws Exception {
         slowLogin = mustLogIn;
+        tls = useTls ? new TestCa(directory, "redis").issue("redis", "EC", "ip:127.0.0.1") : null;
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(10);
 
         fence(() -> Math.max(0, deadline - System.nanoTime()));
@@ -86,7 +93,10 @@ class SlowServerFenceTest {
     }
 
     private void fence(GracePeriod gracePeriod) throws Exception {
-        try (ServerSocket listener = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+        ServerSocketFactory sockets = tls == null
+                ? ServerSocketFactory.getDefault()
+                : TlsContext.load(tls).serverContext().getServerSocketFactory();
+        try (ServerSocket listener = sockets.createServerSocket(0, 50, InetAddress.getLoopbackAddress());
                 ServerProcess child = ServerProcess.of((int) process.pid())) {
             FutureTask<Boolean> server = new FutureTask<>(() -> {
                 serve(listener);
@@ -101,7 +111,7 @@ class SlowServerFenceTest {
                     "agent.yaml",
                     null,
                     Map.of(),
-                    null,
+                    tls,
                     new ServerTimeouts(1_000, 1_000, 1_000, 100),
                     directory,
                     false,
@@ -130,6 +140,10 @@ class SlowServerFenceTest {
     /** Serves one connection until the client closes it. */
     private void serve(ServerSocket listener) throws IOException, InterruptedException {
         try (Socket client = listener.accept()) {
+            if (slowLogin) {
+                // The first read answers a TLS handshake.
+                Thread.sleep(3 * DELAY_MILLIS);
+            }
             BufferedReader in =
                     new BufferedReader(new InputStreamReader(client.getInputStream(), StandardCharsets.UTF_8));
             for (String header = in.readLine(); header != null; header = in.readLine()) {

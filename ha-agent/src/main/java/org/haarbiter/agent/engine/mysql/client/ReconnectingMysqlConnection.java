@@ -9,12 +9,16 @@ import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.text.ErrorText;
 import org.haarbiter.common.time.Deadline;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A dedicated long-lived session that reconnects after a lost connection or a server restart. Thread-safe: callers are
  * serialized, each within its own deadline.
  */
 public final class ReconnectingMysqlConnection implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ReconnectingMysqlConnection.class);
+
     /**
      * Initializes each session. The agent must not wait for a lock for the server's default of a year, and a session
      * that is reserved for fencing must not be closed for being idle.
@@ -137,9 +141,9 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
         }
     }
 
-    /** True if a thread is using the session. */
+    /** True if a thread is using the open session. False during a login, which a new connection would only repeat. */
     boolean isInUse() {
-        return lock.isLocked();
+        return lock.isLocked() && session != null;
     }
 
     /** True if the response to the last request is pending. */
@@ -167,12 +171,24 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
             return current;
         }
         Login attempt = login;
-        if (attempt == null
-                || !attempt.instance().equals(server.instance())
-                || attempt.expiry().hasPassed()) {
-            attempt = beginLogin(server);
+        if (attempt != null
+                && attempt.instance().equals(server.instance())
+                && !attempt.expiry().hasPassed()) {
+            try {
+                return finishLogin(server, attempt.session(), deadline);
+            } catch (MysqlException e) {
+                if (e.kind() == MysqlException.Kind.TIMEOUT) {
+                    throw e;
+                }
+                // The cause, such as a connection limit, may be gone by now.
+                LOG.debug("a resumed login has failed", e);
+            }
         }
-        MysqlConnection newSession = attempt.session();
+        return finishLogin(server, beginLogin(server), deadline);
+    }
+
+    private MysqlConnection finishLogin(ServerProcess server, MysqlConnection newSession, Deadline deadline)
+            throws MysqlException {
         try {
             if (!server.isIndirect() && newSession.peerPid() != server.pid()) {
                 throw MysqlException.connectionLost("another process serves " + settings.socket() + " now");
@@ -200,7 +216,7 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
         return newSession;
     }
 
-    private Login beginLogin(ServerProcess server) throws MysqlException {
+    private MysqlConnection beginLogin(ServerProcess server) throws MysqlException {
         disconnect();
         if (server.isIndirect() && (server.pollExit() != null || server.hasClosedInheritedListener())) {
             throw MysqlException.connectionLost(
@@ -213,11 +229,10 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
         } catch (IOException e) {
             throw MysqlException.connectionLost(ErrorText.of(e));
         }
-        Login begun = new Login(newSession, server.instance(), Deadline.after(LOGIN_LIFETIME));
-        login = begun;
+        login = new Login(newSession, server.instance(), Deadline.after(LOGIN_LIFETIME));
         server.addSession(closer);
         registeredWith = server;
-        return begun;
+        return newSession;
     }
 
     private void disconnectIfIdle() {
