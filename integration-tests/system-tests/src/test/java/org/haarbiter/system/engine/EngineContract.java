@@ -39,6 +39,7 @@ import org.haarbiter.testkit.server.TestAccount;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The contract of every engine, on real servers. Prints the duration of each failover step. */
@@ -46,7 +47,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     static final int HUNG_MILLIS = 300;
     static final Duration REBUILD_TIMEOUT = Duration.ofSeconds(90);
 
-    @TempDir
+    @TempDir(cleanup = CleanupMode.ON_SUCCESS)
     Path workDir;
 
     final List<AutoCloseable> resources = new ArrayList<>();

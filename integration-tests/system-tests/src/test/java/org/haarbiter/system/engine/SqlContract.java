@@ -387,6 +387,15 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         primary.server.freeze();
         try {
             replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+            if (!(replica.server instanceof MysqlServer)) {
+                // START SLAVE can return before the receiver reads the setting. The limit would then cover it by
+                // chance.
+                String acks = "SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS"
+                        + " WHERE VARIABLE_NAME='Rpl_semi_sync_slave_status'";
+                replica.await(
+                        "that the receiver has read its ack setting",
+                        obs -> query(replica, acks).equals("ON"));
+            }
             limited = replica.engine.limitAcksToConnection(EngineNode.TIMEOUT);
         } finally {
             primary.server.thaw();
