@@ -884,20 +884,25 @@ public final class AgentLoop implements AutoCloseable {
         return ready.await(timing.heartbeatIntervalMillis()) && Boolean.TRUE.equals(ready.getNow());
     }
 
+    /**
+     * See {@link AgentCore#prepareStop}; also true if the loop does not respond within the timeout. The caller must
+     * go on to stop this agent, because the request cannot be withdrawn. Thread-safe.
+     */
+    boolean prepareStop(boolean mayRestart, long timeoutNanos) throws InterruptedException, ExecutionException {
+        Future<Boolean> lacksLease = eventLoop.submit(() -> {
+            boolean waiting = core.prepareStop(mayRestart);
+            if (waiting) {
+                run(() -> {});
+            }
+            return waiting;
+        });
+        return !lacksLease.await(timeoutNanos, TimeUnit.NANOSECONDS) || lacksLease.get();
+    }
+
     /** Waits up to three heartbeat intervals for the leader to grant the lease that the next agent needs. */
     private void awaitLease(boolean mayRestart) throws InterruptedException, ExecutionException {
         long deadline = ticker.nanos() + 3 * toNanos(timing.heartbeatIntervalMillis());
-        while (!closed && ticker.nanos() - deadline < 0) {
-            Future<Boolean> shortLease = eventLoop.submit(() -> {
-                boolean waiting = core.prepareStop(mayRestart);
-                if (waiting) {
-                    run(() -> {});
-                }
-                return waiting;
-            });
-            if (!shortLease.await(deadline - ticker.nanos(), TimeUnit.NANOSECONDS) || !shortLease.get()) {
-                return;
-            }
+        while (!closed && ticker.nanos() - deadline < 0 && prepareStop(mayRestart, deadline - ticker.nanos())) {
             Thread.sleep(FULL_LEASE_POLL_MILLIS);
         }
     }

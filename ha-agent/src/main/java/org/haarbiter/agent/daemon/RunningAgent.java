@@ -6,6 +6,7 @@ import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -200,6 +201,12 @@ final class RunningAgent {
     /** True if a new agent with these links could take over now without a fence. */
     boolean canHandOverTo(MasterLinks successor) throws InterruptedException {
         return node.loop().prepareHandover(successor.canReplace(masters));
+    }
+
+    /** Requests the lease for a restart, and returns true until it is granted; see {@link AgentLoop#prepareStop}. */
+    boolean prepareRestart() throws InterruptedException, ExecutionException {
+        long timeoutNanos = TimeUnit.MILLISECONDS.toNanos(settings.timing().heartbeatIntervalMillis());
+        return node.loop().prepareStop(!unit.isHostStopping(), timeoutNanos);
     }
 
     /** The lease that the next agent would inherit now; null for none. */
