@@ -10,18 +10,11 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.PromoteRequest;
-import org.haarbiter.agent.engine.ReplicationAccount;
-import org.haarbiter.agent.engine.ServerCommands;
-import org.haarbiter.agent.engine.ServerTimeouts;
-import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
-import org.haarbiter.agent.engine.mysql.client.RebuildSettings;
-import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
+import org.haarbiter.agent.engine.mysql.client.MysqlSettingsSamples;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.mariadb.MariadbEngine;
 import org.haarbiter.agent.engine.mysql.mysqld.MysqlEngine;
 import org.haarbiter.agent.process.ServerProcess;
-import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.settings.Credentials;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -32,7 +25,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class SqlEngineTest {
     @Test
     void rejectsPromotionDuringAPlannedShutdown(@TempDir Path directory) {
-        try (SqlEngine engine = new MysqlEngine(settings(directory))) {
+        try (SqlEngine engine = new MysqlEngine(MysqlSettingsSamples.inDirectory(directory))) {
             CompletableFuture.runAsync(engine.local.shutdownLock()::lock, task -> new Thread(task).start())
                     .join();
             assertThatThrownBy(() -> engine.promote(new PromoteRequest(2, "", 0), () -> true, Duration.ofSeconds(1)))
@@ -72,8 +65,8 @@ class SqlEngineTest {
         for (SqlDialect dialect : SqlDialect.values()) {
             Process child = startPython(script, directory.resolve(dialect.name()));
             try (SqlEngine engine = dialect == SqlDialect.MYSQL
-                    ? new MysqlEngine(settings(directory))
-                    : new MariadbEngine(settings(directory))) {
+                    ? new MysqlEngine(MysqlSettingsSamples.inDirectory(directory))
+                    : new MariadbEngine(MysqlSettingsSamples.inDirectory(directory))) {
                 assertThat(child.inputReader().readLine()).isEmpty();
                 try (ServerProcess server = ServerProcess.of((int) child.pid())) {
                     engine.local.monitor().attach(server);
@@ -104,21 +97,5 @@ class SqlEngineTest {
         } catch (IOException e) {
             return Assumptions.abort("needs python3: " + e.getMessage());
         }
-    }
-
-    private static MysqlSettings settings(Path directory) {
-        Credentials account = new Credentials("agent", "");
-        return new MysqlSettings(
-                directory.resolve("none"),
-                new HostPort("127.0.0.1", 1),
-                directory,
-                account,
-                "none",
-                ReplicationAccount.of(account),
-                ReplicationTls.NONE,
-                null,
-                new ServerTimeouts(1_000, 1_000, 1_000, 100),
-                new RebuildSettings(directory, null, ServerCommands.NONE, 0, null),
-                false);
     }
 }

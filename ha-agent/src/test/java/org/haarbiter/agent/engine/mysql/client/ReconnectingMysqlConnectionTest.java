@@ -11,12 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import org.haarbiter.agent.engine.ReplicationAccount;
-import org.haarbiter.agent.engine.ServerCommands;
-import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.agent.process.ServerProcess;
-import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.time.Deadline;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -29,7 +24,7 @@ class ReconnectingMysqlConnectionTest {
     /** The server, which is this process, sends each packet only after the wait for it has timed out. */
     @Test
     void resumesEachStageOfSlowLogin(@TempDir Path directory) throws Exception {
-        MysqlSettings settings = settings(directory);
+        MysqlSettings settings = MysqlSettingsSamples.inDirectory(directory);
         try (ServerSocketChannel listener = ServerSocketChannel.open(StandardProtocolFamily.UNIX)
                         .bind(UnixDomainSocketAddress.of(settings.socket()));
                 ServerProcess server =
@@ -52,21 +47,5 @@ class ReconnectingMysqlConnectionTest {
         assertThatExceptionOfType(MysqlException.class)
                 .isThrownBy(() -> connection.open(server, Deadline.after(Duration.ofMillis(20))))
                 .matches(e -> e.kind() == MysqlException.Kind.TIMEOUT);
-    }
-
-    private static MysqlSettings settings(Path directory) {
-        Credentials account = new Credentials("agent", "secret");
-        return new MysqlSettings(
-                directory.resolve("sock"),
-                new HostPort("127.0.0.1", 1),
-                directory,
-                account,
-                "none",
-                ReplicationAccount.of(account),
-                ReplicationTls.NONE,
-                null,
-                new ServerTimeouts(1_000, 1_000, 1_000, 100),
-                new RebuildSettings(directory, null, ServerCommands.NONE, 0, null),
-                false);
     }
 }
