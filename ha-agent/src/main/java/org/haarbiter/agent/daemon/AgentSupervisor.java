@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.haarbiter.agent.core.HandedOverLease;
 import org.haarbiter.agent.state.EpochFile;
@@ -53,14 +54,16 @@ final class AgentSupervisor {
      * @param lease null if the server has none, or it is unknown
      * @param stopping the previous agent, while it may still renew that lease
      * @param fenced true if the previous agent has fenced the server for its stop, and no agent has run since
+     * @param probedAgents the supervisor's count when this start became pending
      */
     private record PendingStart(
             AgentSettings settings,
             @Nullable HandedOverLease lease,
             @Nullable RunningAgent stopping,
-            boolean fenced) {
-        PendingStart(AgentSettings settings, @Nullable HandedOverLease lease) {
-            this(settings, lease, null, false);
+            boolean fenced,
+            int probedAgents) {
+        PendingStart(AgentSettings settings, @Nullable HandedOverLease lease, int probedAgents) {
+            this(settings, lease, null, false, probedAgents);
         }
 
         @Nullable
@@ -95,6 +98,9 @@ final class AgentSupervisor {
      */
     private volatile @Nullable PendingStart pendingStart;
 
+    /** How many of the agents that are stopping or have stopped had probed the server. */
+    private final AtomicInteger probedAgents = new AtomicInteger();
+
     // Guarded by this.
     private @Nullable Version desired;
     private boolean stalled;
@@ -123,7 +129,7 @@ final class AgentSupervisor {
         this.unit = unit;
         this.statusSink = statusSink;
         this.label = label;
-        this.pendingStart = new PendingStart(initial.settings, null);
+        this.pendingStart = new PendingStart(initial.settings, null, 0);
         // The first start competes for CPU with all other agents, so it gets twice the time.
         this.pendingStartMillis = -initial.settings.timing().leaseMillis() / 2;
         startThread("agent-supervisor", () -> {
@@ -149,7 +155,7 @@ final class AgentSupervisor {
                     .remainingNanos();
             if (remainingNanos > TimeUnit.MILLISECONDS.toNanos(timing.leaseMillis())) {
                 long fenceNanos = nowNanos + remainingNanos - TimeUnit.MILLISECONDS.toNanos(timing.fenceBudgetMillis());
-                pendingStart = new PendingStart(settings, new HandedOverLease(fenceNanos, fenceNanos, fenceNanos));
+                pendingStart = new PendingStart(settings, new HandedOverLease(fenceNanos, fenceNanos, fenceNanos), 0);
             }
         } catch (IOException e) {
             LOG.warn("cannot read the previous agent's lease: {}", ErrorText.of(e));
@@ -261,10 +267,16 @@ final class AgentSupervisor {
             startThread("fence-hook", () -> {
                 LOG.error("no agent started for this server in time");
                 StopHook.fenceAndClose(
-                        overdue.settings(), overdue.currentLease(), () -> isLeaseEnforced() || !overdue.needsFence());
+                        overdue.settings(), overdue.currentLease(), () -> hasStarted(overdue) || !overdue.needsFence());
             });
         }
         overdueStart = overdue;
+    }
+
+    /** Stays true when that agent stops, or a slow hook would fence the server under the lease of a later restart. */
+    private boolean hasStarted(PendingStart start) {
+        // In this order, because an agent is counted before it is cleared.
+        return isLeaseEnforced() || probedAgents.get() != start.probedAgents();
     }
 
     /** An agent fences nothing before its first probe, which may take longer than the rest of the lease. */
@@ -295,6 +307,9 @@ final class AgentSupervisor {
             }
             lastStarted = runUntilReplaced(running, version);
             pendingStart = null;
+            if (running.hasProbed()) {
+                probedAgents.incrementAndGet();
+            }
             created = null;
             agent = null;
             if (isStalled()) {
@@ -411,10 +426,11 @@ final class AgentSupervisor {
     }
 
     private void stopGracefully(RunningAgent running, AgentSettings settings) {
-        PendingStart pending = new PendingStart(settings, running.lease(), running, false);
+        PendingStart pending = new PendingStart(settings, running.lease(), running, false, probedAgents.get());
         pendingStart = pending;
         boolean graceful = running.stopGracefully();
-        pendingStart = new PendingStart(settings, pending.currentLease(), null, graceful && !pending.needsFence());
+        pendingStart = new PendingStart(
+                settings, pending.currentLease(), null, graceful && !pending.needsFence(), pending.probedAgents());
         if (desired() == null) {
             pendingStart = null;
             stopResult.complete(graceful);
@@ -439,7 +455,7 @@ final class AgentSupervisor {
         } catch (IOException | SettingsException e) {
             // An agent that could not open its listeners may already have enabled writes.
             pendingStart = pending != null && created != null
-                    ? new PendingStart(pending.settings(), pending.lease())
+                    ? new PendingStart(pending.settings(), pending.lease(), pending.probedAgents())
                     : pending;
             created = null;
             if (links != null) {

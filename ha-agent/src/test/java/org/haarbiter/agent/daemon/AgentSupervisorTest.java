@@ -225,6 +225,46 @@ class AgentSupervisorTest {
         }
     }
 
+    @Test
+    void slowStopHookDoesNotFenceDuringLaterReload(@TempDir Path directory) throws Exception {
+        AgentSettings settings = writablePrimary(directory);
+        new EpochFile(directory).write(new EpochStamp(1, 1, 1, 1, "a"));
+        Semaphore agents = new Semaphore(0);
+        Semaphore hooks = new Semaphore(0);
+        AtomicBoolean hookFenced = new AtomicBoolean();
+        AgentSettings slow = withEngine(settings, null, () -> {
+            boolean hook = Thread.currentThread().getName().contains("fence-hook");
+            (hook ? hooks : agents).acquireUninterruptibly();
+            return fencingOnlyIf(
+                    () -> {
+                        hookFenced.compareAndSet(false, hook);
+                        return true;
+                    },
+                    settings.server().open());
+        });
+        AgentSupervisor supervisor = new AgentSupervisor(
+                new AgentSupervisor.Version(slow, ""), ServiceManager.none(), status -> {}, "a", NOW);
+        try {
+            await(agents::hasQueuedThreads);
+            supervisor.checkLiveness(TIMEOUT.toMillis(), 0);
+            await(hooks::hasQueuedThreads);
+            agents.release();
+            await(supervisor::isReady);
+            supervisor.setDesired(new AgentSupervisor.Version(slow, "touched"));
+            await(agents::hasQueuedThreads);
+
+            hooks.release();
+            await(() -> !isStopHookRunning());
+
+            assertThat(hookFenced).isFalse();
+        } finally {
+            agents.release(3);
+            hooks.release();
+            supervisor.setDesired(null);
+            supervisor.terminated().get();
+        }
+    }
+
     private static Engine fencingOnlyIf(BooleanSupplier allowed, Engine engine) {
         InvocationHandler handler = (proxy, method, arguments) -> {
             if (method.getName().startsWith("fence") && !allowed.getAsBoolean()) {
