@@ -884,8 +884,12 @@ public final class AgentCore {
         if (mayRestart && mayNeedFence() && reconciler.state().writableEpoch() == currentGoal.epoch()) {
             requestedRestartId = session | 1;
         }
-        return currentGoal.leaseMillis() < timeouts.leaseMillis()
-                || (requestedRestartId != 0 && lease.restartId() != requestedRestartId);
+        return currentGoal.leaseMillis() < timeouts.leaseMillis() || lacksRestartLease();
+    }
+
+    /** True if {@link #prepareStop} has requested a restart lease that this agent does not hold. */
+    public boolean lacksRestartLease() {
+        return requestedRestartId != 0 && lease.restartId() != requestedRestartId;
     }
 
     /** The ID of the restart lease that the next agent would inherit; 0 for none. */

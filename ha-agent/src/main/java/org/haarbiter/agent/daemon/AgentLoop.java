@@ -885,24 +885,31 @@ public final class AgentLoop implements AutoCloseable {
     }
 
     /**
-     * See {@link AgentCore#prepareStop}; also true if the loop does not respond within the timeout. The caller must
-     * go on to stop this agent, because the request cannot be withdrawn. Thread-safe.
+     * Calls {@link AgentCore#prepareStop}, whose request cannot be withdrawn. Thread-safe.
+     *
+     * @return false while a restart lease is missing, or if the loop does not respond within a heartbeat interval
      */
-    boolean prepareStop(boolean mayRestart, long timeoutNanos) throws InterruptedException, ExecutionException {
-        Future<Boolean> lacksLease = eventLoop.submit(() -> {
-            boolean waiting = core.prepareStop(mayRestart);
-            if (waiting) {
-                run(() -> {});
-            }
-            return waiting;
-        });
-        return !lacksLease.await(timeoutNanos, TimeUnit.NANOSECONDS) || lacksLease.get();
+    boolean requestRestartLease(boolean mayRestart) throws InterruptedException {
+        Future<Boolean> ready = eventLoop.submit(() -> !prepareStop(mayRestart) || !core.lacksRestartLease());
+        return ready.await(timing.heartbeatIntervalMillis()) && Boolean.TRUE.equals(ready.getNow());
+    }
+
+    private boolean prepareStop(boolean mayRestart) {
+        boolean waiting = core.prepareStop(mayRestart);
+        if (waiting) {
+            run(() -> {});
+        }
+        return waiting;
     }
 
     /** Waits up to three heartbeat intervals for the leader to grant the lease that the next agent needs. */
     private void awaitLease(boolean mayRestart) throws InterruptedException, ExecutionException {
         long deadline = ticker.nanos() + 3 * toNanos(timing.heartbeatIntervalMillis());
-        while (!closed && ticker.nanos() - deadline < 0 && prepareStop(mayRestart, deadline - ticker.nanos())) {
+        while (!closed && ticker.nanos() - deadline < 0) {
+            Future<Boolean> shortLease = eventLoop.submit(() -> prepareStop(mayRestart));
+            if (!shortLease.await(deadline - ticker.nanos(), TimeUnit.NANOSECONDS) || !shortLease.get()) {
+                return;
+            }
             Thread.sleep(FULL_LEASE_POLL_MILLIS);
         }
     }

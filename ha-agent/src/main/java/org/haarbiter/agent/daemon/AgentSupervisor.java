@@ -2,7 +2,6 @@ package org.haarbiter.agent.daemon;
 
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
@@ -29,8 +28,11 @@ final class AgentSupervisor {
     private static final long HANDOVER_POLL_MILLIS = 20;
     private static final long HANDOVER_WARNING_NANOS = 10_000_000_000L;
 
-    /** Ten times the pauses of an agent that gets a tenth of a core. */
-    private static final long RESTART_LEASE_TIMEOUT_NANOS = 10_000_000_000L;
+    /**
+     * How often a reload asks for a restart lease before it does without: 2 s on an idle host. A count, so that a
+     * starved agent gets more time. Its grant is late, and its successor needs that lease most.
+     */
+    private static final int RESTART_LEASE_POLLS = 100;
 
     /** One read of a settings file. Compared by identity: a new instance is applied again. */
     static final class Version {
@@ -370,7 +372,11 @@ final class AgentSupervisor {
         links.start();
         long startNanos = System.nanoTime();
         boolean warned = false;
-        while (!running.canHandOverTo(links)) {
+        int polls = 0;
+        while (!running.canHandOverTo(links)
+                || (running.canGetRestartLease(links)
+                        && polls++ < RESTART_LEASE_POLLS
+                        && !running.requestRestartLease())) {
             if (!warned && System.nanoTime() - startNanos > HANDOVER_WARNING_NANOS) {
                 warned = true;
                 LOG.warn(
@@ -383,26 +389,7 @@ final class AgentSupervisor {
             }
         }
         successor = new Successor(next, links);
-        awaitRestartLease(running, next);
         return true;
-    }
-
-    /**
-     * Waits longer than a graceful stop can. On a starved host the grant is late, and the next agent needs it most.
-     * The running agent still enforces its lease meanwhile.
-     */
-    private void awaitRestartLease(RunningAgent running, Version next) throws InterruptedException {
-        long startNanos = System.nanoTime();
-        try {
-            while (running.prepareRestart() && staysDesired(next, HANDOVER_POLL_MILLIS)) {
-                if (System.nanoTime() - startNanos > RESTART_LEASE_TIMEOUT_NANOS) {
-                    LOG.warn("no leader has granted a restart lease, so the next agent must start within the lease");
-                    return;
-                }
-            }
-        } catch (ExecutionException e) {
-            LOG.error("cannot request a restart lease", e);
-        }
     }
 
     private synchronized boolean staysDesired(Version version, long millis) throws InterruptedException {

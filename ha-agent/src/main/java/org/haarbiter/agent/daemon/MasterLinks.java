@@ -143,12 +143,20 @@ final class MasterLinks implements AutoCloseable {
 
     /** True if these links reach the leader that responds on the others, or a master that the others do not reach. */
     boolean canReplace(MasterLinks others) {
-        boolean responding = Ticker.SYSTEM.nanos() - others.respondedNanos
-                < TimeUnit.MILLISECONDS.toNanos(timing.heartbeatTimeoutMillis());
-        HostPort currentLeader = responding ? others.leader : null;
+        HostPort currentLeader = others.isLeaderResponding() ? others.leader : null;
         return links.stream().anyMatch(link -> link.remote().equals(currentLeader))
                 ? isConnected(currentLeader)
-                : links.stream().anyMatch(link -> link.connected() && !others.isConnected(link.remote()));
+                : reachesMoreThan(others);
+    }
+
+    /** True if a leader has responded within the heartbeat timeout. */
+    boolean isLeaderResponding() {
+        return Ticker.SYSTEM.nanos() - respondedNanos < TimeUnit.MILLISECONDS.toNanos(timing.heartbeatTimeoutMillis());
+    }
+
+    /** True if these links reach a master that the others do not reach. */
+    boolean reachesMoreThan(MasterLinks others) {
+        return links.stream().anyMatch(link -> link.connected() && !others.isConnected(link.remote()));
     }
 
     private boolean isConnected(@Nullable HostPort master) {

@@ -6,7 +6,6 @@ import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -57,6 +56,9 @@ final class RunningAgent {
     private final StatusPort metrics = new StatusPort("metrics", this::metricsRoutes);
     private final StatusPort health = new StatusPort("health", this::healthRoutes);
     private final BeforeStopListener beforeStop = new BeforeStopListener();
+
+    /** Confined to the supervisor's thread. */
+    private boolean restartRequested;
 
     /**
      * Creates and starts the agent, without its {@linkplain #listen listeners}.
@@ -189,7 +191,7 @@ final class RunningAgent {
      * @throws IOException if a port cannot be used; that listener is then closed
      */
     boolean tryApply(AgentSettings changed) throws IOException {
-        if (!changed.needsNoRestartFrom(settings)) {
+        if (restartRequested || !changed.needsNoRestartFrom(settings)) {
             return false;
         }
         metrics.moveTo(changed.metrics());
@@ -203,10 +205,15 @@ final class RunningAgent {
         return node.loop().prepareHandover(successor.canReplace(masters));
     }
 
-    /** Requests the lease for a restart, and returns true until it is granted; see {@link AgentLoop#prepareStop}. */
-    boolean prepareRestart() throws InterruptedException, ExecutionException {
-        long timeoutNanos = TimeUnit.MILLISECONDS.toNanos(settings.timing().heartbeatIntervalMillis());
-        return node.loop().prepareStop(!unit.isHostStopping(), timeoutNanos);
+    /** True if this agent has a lease, and need not leave it to the successor's links to reach a leader. */
+    boolean canGetRestartLease(MasterLinks successor) {
+        return lease() != null && (masters.isLeaderResponding() || !successor.reachesMoreThan(masters));
+    }
+
+    /** See {@link AgentLoop#requestRestartLease}. The agent must then be replaced. */
+    boolean requestRestartLease() throws InterruptedException {
+        restartRequested = true;
+        return node.loop().requestRestartLease(!unit.isHostStopping());
     }
 
     /** The lease that the next agent would inherit now; null for none. */
