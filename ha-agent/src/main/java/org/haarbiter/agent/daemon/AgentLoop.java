@@ -884,6 +884,11 @@ public final class AgentLoop implements AutoCloseable {
         return ready.await(timing.heartbeatIntervalMillis()) && Boolean.TRUE.equals(ready.getNow());
     }
 
+    /** Withdraws {@link #prepareHandover}, so that a later stop does not rely on that successor. Thread-safe. */
+    void cancelHandover() {
+        post(() -> core.prepareHandover(false, ticker.nanos()));
+    }
+
     /**
      * Calls {@link AgentCore#prepareStop}, whose request cannot be withdrawn. Thread-safe.
      *

@@ -384,6 +384,7 @@ final class AgentSupervisor {
                                 + " because a restart of the agent would now fence the primary. Restart it to apply them anyway");
             }
             if (!staysDesired(next, HANDOVER_POLL_MILLIS)) {
+                running.node().loop().cancelHandover();
                 links.close();
                 return false;
             }
