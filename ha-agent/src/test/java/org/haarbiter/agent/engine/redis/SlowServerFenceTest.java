@@ -18,6 +18,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import javax.net.ServerSocketFactory;
+import javax.net.ssl.SSLException;
 import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
@@ -41,7 +42,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /**
  * Fences a fake Redis primary that responds slowly. A child process stands in for the server's, so a kill is harmless.
  */
-@Timeout(60)
+@Timeout(120)
 class SlowServerFenceTest {
     private static final String STOP_WRITES = "REPLICAOF 127.0.0.1 1";
 
@@ -73,7 +74,8 @@ class SlowServerFenceTest {
     void fencesSlowPrimaryAndDisconnectsClients(boolean mustLogIn, boolean useTls) throws Exception {
         slowLogin = mustLogIn;
         tls = useTls ? new TestCa(directory, "redis").issue("redis", "EC", "ip:127.0.0.1") : null;
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(10);
+        // Includes the first use of TLS in this JVM, which has taken 10 s on a busy machine.
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
 
         fence(() -> Math.max(0, deadline - System.nanoTime()));
 
@@ -99,7 +101,10 @@ class SlowServerFenceTest {
         try (ServerSocket listener = sockets.createServerSocket(0, 50, InetAddress.getLoopbackAddress());
                 ServerProcess child = ServerProcess.of((int) process.pid())) {
             FutureTask<Boolean> server = new FutureTask<>(() -> {
-                serve(listener);
+                // The agent replaces a login that has taken seconds.
+                while (!commands.contains("INFO replication")) {
+                    serve(listener);
+                }
                 return true;
             });
             new Thread(server, "fake-redis").start();
@@ -164,7 +169,7 @@ class SlowServerFenceTest {
                 }
                 client.getOutputStream().write(response(command).getBytes(StandardCharsets.UTF_8));
             }
-        } catch (SocketException e) {
+        } catch (SocketException | SSLException e) {
             // Jedis closes a connection by resetting it.
             commands.add("(" + e.getMessage() + ")");
         }
