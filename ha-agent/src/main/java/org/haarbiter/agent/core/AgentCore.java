@@ -86,7 +86,6 @@ public final class AgentCore {
     /** The ID of the restart lease that this agent has requested; 0 for none. */
     private long requestedRestartId;
 
-    private boolean successorReady;
     private long enforcedLeaseMillis;
     private String logTruncation = "";
     private List<ServerKill> kills = List.of();
@@ -796,25 +795,22 @@ public final class AgentCore {
 
     /**
      * True if this process may replace the agent now: the server has no lease to lose, or a graceful stop would
-     * interrupt no step, need no fence, and leave most of a lease to the next agent. The caller must then stop this
-     * agent, or ask again.
+     * interrupt no step, need no fence, and leave most of a lease to the next agent.
      *
      * @param successorConnected true if the next agent could renew the lease at once
      */
-    public boolean prepareHandover(boolean successorConnected, long nowNanos) {
+    public boolean canHandOver(boolean successorConnected, long nowNanos) {
         Goal currentGoal = goal;
         // An inherited lease may still be renewed during its grace period.
         long endNanos = leaseEndNanos() + (currentGoal == null ? fencing.fenceGraceNanos() : 0);
         if (!mayNeedFence() || endNanos <= nowNanos) {
             return true;
         }
-        // Set first, because it lets the stop accept whatever lease the leader grants.
-        successorReady = successorConnected;
-        successorReady &= currentGoal != null
+        return successorConnected
+                && currentGoal != null
                 && lease.isFresh(currentGoal, nowNanos)
                 && reconciler.isIdle()
-                && fenceBeforeStop(nowNanos) == null;
-        return successorReady;
+                && fenceBeforeStop(true, nowNanos) == null;
     }
 
     // The commands.
@@ -905,13 +901,15 @@ public final class AgentCore {
     /**
      * Returns the fence required before a graceful stop. The server is unsupervised until the next agent starts.
      *
+     * @param reloading true if the next agent starts in this process, after {@link #canHandOver}. It starts quickly, so
+     *     whatever lease the leader grants is long enough
      * @return the fence to complete before stopping; null if the server is not writable, or if its lease outlasts an
      *     agent restart and the masters have had one lease duration to learn that it is writable
      */
-    public Step.@Nullable Fence fenceBeforeStop(long nowNanos) {
+    public Step.@Nullable Fence fenceBeforeStop(boolean reloading, long nowNanos) {
         Observation server = lastObservation;
         Goal currentGoal = goal;
-        long leaseMillis = successorReady && currentGoal != null
+        long leaseMillis = reloading && currentGoal != null
                 ? Math.min(currentGoal.leaseMillis(), timeouts.leaseMillis())
                 : timeouts.leaseMillis();
         return server == null || server.state() == ServerState.DEAD || server.isStandby()

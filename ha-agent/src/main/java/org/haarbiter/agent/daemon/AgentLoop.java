@@ -820,12 +820,13 @@ public final class AgentLoop implements AutoCloseable {
      * Stops the loop gracefully, fencing the server first if necessary.
      *
      * @param mayRestart see {@link AgentCore#prepareStop}
+     * @param reloading see {@link AgentCore#fenceBeforeStop}
      * @param timeout the timeout for the entire stop
      * @return the expiry of the lease under which the server stays writable, or {@link Long#MIN_VALUE} if it has none;
      *     null if the server could not be left in a safe state
      */
     @Nullable
-    Long stopGracefully(boolean mayRestart, Duration timeout) {
+    Long stopGracefully(boolean mayRestart, boolean reloading, Duration timeout) {
         CompletableFuture<Long> leaseEnd = new CompletableFuture<>();
         CompletableFuture<Boolean> fenced = new CompletableFuture<>();
         long deadline = ticker.nanos() + timeout.toNanos();
@@ -833,7 +834,7 @@ public final class AgentLoop implements AutoCloseable {
             awaitLease(mayRestart);
             eventLoop.execute(() -> {
                 try {
-                    Step.Fence fence = closed ? null : core.fenceBeforeStop(ticker.nanos());
+                    Step.Fence fence = closed ? null : core.fenceBeforeStop(reloading, ticker.nanos());
                     AgentCore.WriteStatus writes =
                             fence == null ? core.writeStatus(ticker.nanos()) : AgentCore.WriteStatus.STOPPED;
                     boolean fenceIsFinal = fence != null && !core.mayUndoFence();
@@ -875,28 +876,24 @@ public final class AgentLoop implements AutoCloseable {
         return fencedBeforeStop;
     }
 
-    /**
-     * See {@link AgentCore#prepareHandover}; false if the loop does not respond within a heartbeat interval.
-     * Thread-safe.
-     */
-    boolean prepareHandover(boolean successorConnected) throws InterruptedException {
-        Future<Boolean> ready = eventLoop.submit(() -> core.prepareHandover(successorConnected, ticker.nanos()));
-        return ready.await(timing.heartbeatIntervalMillis()) && Boolean.TRUE.equals(ready.getNow());
-    }
-
-    /** Withdraws {@link #prepareHandover}, so that a later stop does not rely on that successor. Thread-safe. */
-    void cancelHandover() {
-        post(() -> core.prepareHandover(false, ticker.nanos()));
+    /** See {@link AgentCore#canHandOver}; false if the loop does not respond in time. Thread-safe. */
+    boolean canHandOver(boolean successorConnected) throws InterruptedException {
+        return checkOnLoop(() -> core.canHandOver(successorConnected, ticker.nanos()));
     }
 
     /**
      * Calls {@link AgentCore#prepareStop}, whose request cannot be withdrawn. Thread-safe.
      *
-     * @return false while a restart lease is missing, or if the loop does not respond within a heartbeat interval
+     * @return false while a restart lease is missing, or if the loop does not respond in time
      */
     boolean requestRestartLease(boolean mayRestart) throws InterruptedException {
-        Future<Boolean> ready = eventLoop.submit(() -> !prepareStop(mayRestart) || !core.lacksRestartLease());
-        return ready.await(timing.heartbeatIntervalMillis()) && Boolean.TRUE.equals(ready.getNow());
+        return checkOnLoop(() -> !prepareStop(mayRestart) || !core.lacksRestartLease());
+    }
+
+    /** Evaluates a condition on the loop thread; false if that takes longer than a heartbeat interval. */
+    private boolean checkOnLoop(BooleanSupplier condition) throws InterruptedException {
+        Future<Boolean> result = eventLoop.submit(condition::getAsBoolean);
+        return result.await(timing.heartbeatIntervalMillis()) && Boolean.TRUE.equals(result.getNow());
     }
 
     private boolean prepareStop(boolean mayRestart) {

@@ -769,10 +769,11 @@ public final class AgentNode implements AutoCloseable {
      * is handed over to the next agent. Any other server is fenced first.
      *
      * @param mayRestart false if no agent will follow
+     * @param reloading see {@link AgentCore#fenceBeforeStop}
      * @return false on failure; the process's supervisor must then ensure that the server is fenced
      */
-    boolean stopGracefully(boolean mayRestart) {
-        @Nullable Long leaseEnd = loop.stopGracefully(mayRestart, STOP_TIMEOUT);
+    boolean stopGracefully(boolean mayRestart, boolean reloading) {
+        @Nullable Long leaseEnd = loop.stopGracefully(mayRestart, reloading, STOP_TIMEOUT);
         boolean success = leaseEnd != null;
         if (leaseEnd != null && leaseEnd != Long.MIN_VALUE) {
             try {

@@ -370,27 +370,35 @@ final class AgentSupervisor {
     private boolean prepareSuccessor(RunningAgent running, Version next) throws InterruptedException {
         MasterLinks links = MasterLinks.of(next.settings);
         links.start();
+        if (!awaitHandover(running, next, links)) {
+            links.close();
+            return false;
+        }
+        successor = new Successor(next, links);
+        return true;
+    }
+
+    /** Keeps checking the handover while the restart lease is requested, because either may change meanwhile. */
+    private boolean awaitHandover(RunningAgent running, Version next, MasterLinks links) throws InterruptedException {
         long startNanos = System.nanoTime();
         boolean warned = false;
         int polls = 0;
-        while (!running.canHandOverTo(links)
-                || (running.canGetRestartLease(links)
-                        && polls++ < RESTART_LEASE_POLLS
-                        && !running.requestRestartLease())) {
-            if (!warned && System.nanoTime() - startNanos > HANDOVER_WARNING_NANOS) {
+        do {
+            if (running.canHandOverTo(links)) {
+                if (polls == RESTART_LEASE_POLLS
+                        || !running.canGetRestartLease(links)
+                        || running.requestRestartLease()) {
+                    return true;
+                }
+                polls++;
+            } else if (!warned && System.nanoTime() - startNanos > HANDOVER_WARNING_NANOS) {
                 warned = true;
                 LOG.warn(
                         "the new settings wait until they reach a leader that renews the lease,"
                                 + " because a restart of the agent would now fence the primary. Restart it to apply them anyway");
             }
-            if (!staysDesired(next, HANDOVER_POLL_MILLIS)) {
-                running.node().loop().cancelHandover();
-                links.close();
-                return false;
-            }
-        }
-        successor = new Successor(next, links);
-        return true;
+        } while (staysDesired(next, HANDOVER_POLL_MILLIS));
+        return false;
     }
 
     private synchronized boolean staysDesired(Version version, long millis) throws InterruptedException {
@@ -416,7 +424,7 @@ final class AgentSupervisor {
     private void stopGracefully(RunningAgent running, AgentSettings settings) {
         PendingStart pending = new PendingStart(settings, running.lease(), running, false, probedAgents.get());
         pendingStart = pending;
-        boolean graceful = running.stopGracefully();
+        boolean graceful = running.stopGracefully(successor != null && desired() != null);
         pendingStart = new PendingStart(
                 settings, pending.currentLease(), null, graceful && !pending.needsFence(), pending.probedAgents());
         if (desired() == null) {

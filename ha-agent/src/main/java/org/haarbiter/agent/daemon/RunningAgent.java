@@ -132,7 +132,7 @@ final class RunningAgent {
             metrics.moveTo(settings.metrics());
             health.moveTo(settings.health());
         } catch (IOException e) {
-            watchdogClient.close(node.stopGracefully(true) && unit.isReady());
+            watchdogClient.close(node.stopGracefully(true, false) && unit.isReady());
             close();
             throw e;
         }
@@ -202,7 +202,7 @@ final class RunningAgent {
 
     /** True if a new agent with these links could take over now without a fence. */
     boolean canHandOverTo(MasterLinks successor) throws InterruptedException {
-        return node.loop().prepareHandover(successor.canReplace(masters));
+        return node.loop().canHandOver(successor.canReplace(masters));
     }
 
     /** True if this agent has a lease, and need not leave it to the successor's links to reach a leader. */
@@ -309,8 +309,8 @@ final class RunningAgent {
     }
 
     /** See {@link AgentNode#stopGracefully}; returns false if the caller must fence the server. */
-    boolean stopGracefully() {
-        boolean safe = node.stopGracefully(!unit.isHostStopping());
+    boolean stopGracefully(boolean reloading) {
+        boolean safe = node.stopGracefully(!unit.isHostStopping(), reloading);
         disconnectWatchdog(safe);
         return safe;
     }

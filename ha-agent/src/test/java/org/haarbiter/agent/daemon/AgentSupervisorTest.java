@@ -233,7 +233,7 @@ class AgentSupervisorTest {
         Semaphore hooks = new Semaphore(0);
         AtomicBoolean hookFenced = new AtomicBoolean();
         AgentSettings slow = withEngine(settings, null, () -> {
-            boolean hook = Thread.currentThread().getName().contains("fence-hook");
+            boolean hook = isStopHook(Thread.currentThread());
             (hook ? hooks : agents).acquireUninterruptibly();
             return fencingOnlyIf(
                     () -> {
@@ -285,8 +285,11 @@ class AgentSupervisorTest {
     }
 
     private static boolean isStopHookRunning() {
-        return Thread.getAllStackTraces().keySet().stream()
-                .anyMatch(thread -> thread.getName().contains("fence-hook"));
+        return Thread.getAllStackTraces().keySet().stream().anyMatch(AgentSupervisorTest::isStopHook);
+    }
+
+    private static boolean isStopHook(Thread thread) {
+        return thread.getName().contains("fence-hook");
     }
 
     private static AgentSettings withEngine(AgentSettings settings, @Nullable HostPort metrics, EngineSettings engine) {

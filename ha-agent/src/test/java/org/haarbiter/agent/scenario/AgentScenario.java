@@ -186,13 +186,13 @@ final class AgentScenario {
             }
             case "stop" -> {
                 line.requireAtMost(0);
-                stop(agent);
+                stop(agent, false);
                 return;
             }
             case "reload" -> {
                 line.requireAtMost(1);
-                if (agent.prepareHandover(line.yesOrNo(line.argument(0, "connected"), "connected"), nowNanos)) {
-                    stop(agent);
+                if (agent.canHandOver(line.yesOrNo(line.argument(0, "connected"), "connected"), nowNanos)) {
+                    stop(agent, true);
                     return;
                 }
                 print("the reload waits");
@@ -487,8 +487,8 @@ final class AgentScenario {
                 nowNanos);
     }
 
-    private void stop(AgentCore agent) {
-        Step.Fence fence = agent.fenceBeforeStop(nowNanos);
+    private void stop(AgentCore agent, boolean reloading) {
+        Step.Fence fence = agent.fenceBeforeStop(reloading, nowNanos);
         long leaseEnd = agent.handoverLeaseEndNanos();
         if (fence != null) {
             print("before shutdown: " + describe(fence));

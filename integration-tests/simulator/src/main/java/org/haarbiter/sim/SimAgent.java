@@ -294,7 +294,7 @@ final class SimAgent extends SimAgentProcess {
      */
     boolean stopGracefully() {
         AgentCore agentCore = Objects.requireNonNull(core, "only a running agent can shut down");
-        Step.Fence fence = agentCore.fenceBeforeStop(clock());
+        Step.Fence fence = agentCore.fenceBeforeStop(false, clock());
         if (agentCore.mayBeSyncReplica()) {
             server.limitAcksToConnection();
         }
