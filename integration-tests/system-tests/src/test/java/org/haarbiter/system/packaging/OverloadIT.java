@@ -13,6 +13,7 @@ import org.haarbiter.common.api.GroupView;
 import org.haarbiter.system.CpuQuota;
 import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.system.SharedResources;
+import org.haarbiter.testkit.FlushDelay;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.cluster.TestCluster;
@@ -116,6 +117,33 @@ class OverloadIT {
 
     @Test
     @Order(3)
+    void reloadWaitsForRestartLeaseOfSlowLeader() throws Exception {
+        String master = cluster.masters().names().getFirst();
+        // The leader logs a restart lease before it grants it, which now takes longer than a stop waits (750 ms).
+        cluster.masters().restart(master, List.of("LD_PRELOAD=" + new FlushDelay("800").preload()));
+        try {
+            GroupView before = cluster.recover(TIMEOUT);
+            String primary = before.primary();
+            int logged = log(primary).length();
+            long granted = restartLeasesGranted();
+
+            reload(
+                    primary,
+                    text -> text.replaceFirst("eviction-millis: \\d+", "eviction-millis: 1004"),
+                    "restarting the agent");
+
+            assertThat(restartLeasesGranted()).as("restart leases").isEqualTo(granted + 1);
+            awaitLogged(primary, logged, "is up");
+            awaitWrites(4);
+            assertThat(log(primary).substring(logged)).doesNotContain("step: fence", "fencing", "no agent started");
+            assertThat(cluster.recover(TIMEOUT).epoch()).isEqualTo(before.epoch());
+        } finally {
+            cluster.masters().restart(master, List.of());
+        }
+    }
+
+    @Test
+    @Order(4)
     void watchdogSparesStarvedAgentOfReplica() throws Exception {
         String replica = replicas().get(0).name();
         cluster.agent(replica).terminate();
@@ -144,7 +172,7 @@ class OverloadIT {
     }
 
     @Test
-    @Order(4)
+    @Order(5)
     void failoverOfStarvedHostsNeedsOneEpoch() throws Exception {
         GroupView before = cluster.recover(TIMEOUT);
         DatabaseServer primary = cluster.database(before.primary());
@@ -185,6 +213,12 @@ class OverloadIT {
         return cluster.servers().group().servers().stream()
                 .filter(server -> !server.name().equals(primary))
                 .toList();
+    }
+
+    private static long restartLeasesGranted() throws IOException {
+        return cluster.api().events().stream()
+                .filter(event -> event.message().contains("gets a longer lease"))
+                .count();
     }
 
     private static void awaitWrites(int seconds) {
