@@ -86,6 +86,7 @@ public final class AgentCore {
     /** The ID of the restart lease that this agent has requested; 0 for none. */
     private long requestedRestartId;
 
+    private boolean restartCompleted;
     private long enforcedLeaseMillis;
     private String logTruncation = "";
     private List<ServerKill> kills = List.of();
@@ -823,11 +824,17 @@ public final class AgentCore {
      */
     public @Nullable Step nextStep(long nowNanos, long timestampMillis) {
         if (clock.update(nowNanos, timestampMillis)) {
+            // The inherited lease may have expired during the suspend, so a slow first probe earns no more of it.
+            completeRestart(startNanos);
             lease.discard();
             // Requests sent before the suspend are older than the monotonic clock shows, so queued responses must not
             // grant a lease.
             heartbeats.clearSent();
             requester.clearRounds();
+        }
+        // No heartbeat precedes the first probe, which takes seconds on a starved host, so it is part of the restart.
+        if (hasProbed()) {
+            completeRestart(nowNanos);
         }
         Observation server = lastObservation;
         if (server != null && server.node() != null) {
@@ -838,6 +845,15 @@ public final class AgentCore {
             return null;
         }
         return server == null ? null : reconciler.nextStep(server, probes.fullResponseNanos(), goal, nowNanos);
+    }
+
+    /** Shortens an inherited restart lease. Only the first call has an effect. */
+    private void completeRestart(long completedNanos) {
+        if (!restartCompleted) {
+            restartCompleted = true;
+            fencing.onRestartCompleted(completedNanos);
+            lease.holdRestartLease(lease.restartId(), leaseEndNanos());
+        }
     }
 
     /**

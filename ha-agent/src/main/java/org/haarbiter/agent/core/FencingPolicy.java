@@ -32,7 +32,7 @@ final class FencingPolicy {
      */
     private boolean previouslyAdopted;
 
-    private final long confirmDeadlineNanos;
+    private long confirmDeadlineNanos;
     private final boolean leaseHandedOver;
 
     /** How much earlier the unknown lease of a previous agent may end, if the server's commits wait for no acks. */
@@ -97,6 +97,15 @@ final class FencingPolicy {
     /** Records that a previous agent accepted a goal, although the state directory does not show it. */
     void markPreviouslyAdopted() {
         previouslyAdopted = true;
+    }
+
+    /** Gives up the part of an inherited restart lease that this agent does not need. */
+    void onRestartCompleted(long nowNanos) {
+        if (leaseHandedOver) {
+            long slackNanos = AgentTimeouts.nanos(timeouts.leaseSlackMillis());
+            long endNanos = WriteLease.endNanosAfterRestart(timeouts, confirmDeadlineNanos + slackNanos, nowNanos);
+            confirmDeadlineNanos = endNanos - slackNanos;
+        }
     }
 
     /** See {@link AgentCore#setLastRenewalBound}. */

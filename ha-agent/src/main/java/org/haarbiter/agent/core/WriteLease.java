@@ -71,17 +71,24 @@ final class WriteLease {
      * The expiry of the lease that a new agent takes over, given that of the previous agent's; {@link Long#MIN_VALUE}
      * for none.
      *
-     * <p>Of a restart lease it uses an ordinary lease, plus the time that the restart has taken: a host that starts an
-     * agent slowly also renews slowly. If the lease has already expired, the server has been writable without one. A
-     * fence could no longer keep that promise, so the leader gets an ordinary lease to confirm the server.
+     * <p>If the lease has already expired, the server has been writable without one. A fence could no longer keep that
+     * promise, so the leader gets an ordinary lease to confirm the server.
      */
     static long inheritedEndNanos(AgentTimeouts timeouts, long endNanos, long nowNanos) {
-        if (endNanos == Long.MIN_VALUE) {
-            return endNanos;
-        }
+        return endNanos == Long.MIN_VALUE || endNanos > nowNanos
+                ? endNanos
+                : nowNanos + AgentTimeouts.nanos(timeouts.leaseMillis());
+    }
+
+    /**
+     * The expiry of an inherited lease once the restart is complete; never later than {@code endNanos}. Of a restart
+     * lease the agent keeps an ordinary lease, plus the time that the restart has taken: a host that starts an agent
+     * slowly also renews slowly.
+     */
+    static long endNanosAfterRestart(AgentTimeouts timeouts, long endNanos, long nowNanos) {
         long ordinaryNanos = nowNanos + AgentTimeouts.nanos(timeouts.leaseMillis());
         long usedNanos = AgentTimeouts.nanos(Leases.restartMillis(timeouts.leaseMillis())) - (endNanos - nowNanos);
-        return endNanos <= nowNanos ? ordinaryNanos : Math.min(endNanos, ordinaryNanos + Math.max(0, usedNanos));
+        return Math.min(endNanos, ordinaryNanos + Math.max(0, usedNanos));
     }
 
     /** Records a restart lease. It takes effect with {@link #applyRestartLease}. */
