@@ -824,8 +824,8 @@ public final class AgentCore {
      */
     public @Nullable Step nextStep(long nowNanos, long timestampMillis) {
         if (clock.update(nowNanos, timestampMillis)) {
-            // The inherited lease may have expired during the suspend, so a slow first probe earns no more of it.
-            completeRestart(startNanos);
+            restartCompleted = true;
+            fencing.onSuspend();
             lease.discard();
             // Requests sent before the suspend are older than the monotonic clock shows, so queued responses must not
             // grant a lease.
@@ -833,8 +833,10 @@ public final class AgentCore {
             requester.clearRounds();
         }
         // No heartbeat precedes the first probe, which takes seconds on a starved host, so it is part of the restart.
-        if (hasProbed()) {
-            completeRestart(nowNanos);
+        if (!restartCompleted && hasProbed()) {
+            restartCompleted = true;
+            fencing.onRestartCompleted(nowNanos);
+            lease.holdRestartLease(lease.restartId(), leaseEndNanos());
         }
         Observation server = lastObservation;
         if (server != null && server.node() != null) {
@@ -845,15 +847,6 @@ public final class AgentCore {
             return null;
         }
         return server == null ? null : reconciler.nextStep(server, probes.fullResponseNanos(), goal, nowNanos);
-    }
-
-    /** Shortens an inherited restart lease. Only the first call has an effect. */
-    private void completeRestart(long completedNanos) {
-        if (!restartCompleted) {
-            restartCompleted = true;
-            fencing.onRestartCompleted(completedNanos);
-            lease.holdRestartLease(lease.restartId(), leaseEndNanos());
-        }
     }
 
     /**

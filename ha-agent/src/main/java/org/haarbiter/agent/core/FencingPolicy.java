@@ -33,6 +33,10 @@ final class FencingPolicy {
     private boolean previouslyAdopted;
 
     private long confirmDeadlineNanos;
+
+    /** What {@link #confirmDeadlineNanos} would be if the first probe took no time. */
+    private final long earliestConfirmDeadlineNanos;
+
     private final boolean leaseHandedOver;
 
     /** How much earlier the unknown lease of a previous agent may end, if the server's commits wait for no acks. */
@@ -89,6 +93,7 @@ final class FencingPolicy {
                 ? nowNanos + AgentTimeouts.nanos(timeouts.confirmTimeoutMillis())
                 : leaseEndNanos - AgentTimeouts.nanos(timeouts.leaseSlackMillis());
         this.leaseHandedOver = leaseEndNanos != Long.MIN_VALUE;
+        this.earliestConfirmDeadlineNanos = confirmDeadlineAfterRestart(nowNanos);
         this.shorteningNanos =
                 leaseHandedOver ? 0 : AgentTimeouts.nanos(timeouts.leaseMillis() - timeouts.minLeaseMillis());
         this.previouslyAdopted = knownEpoch > 0 || leaseEndNanos != Long.MIN_VALUE;
@@ -101,11 +106,19 @@ final class FencingPolicy {
 
     /** Gives up the part of an inherited restart lease that this agent does not need. */
     void onRestartCompleted(long nowNanos) {
-        if (leaseHandedOver) {
-            long slackNanos = AgentTimeouts.nanos(timeouts.leaseSlackMillis());
-            long endNanos = WriteLease.endNanosAfterRestart(timeouts, confirmDeadlineNanos + slackNanos, nowNanos);
-            confirmDeadlineNanos = endNanos - slackNanos;
-        }
+        confirmDeadlineNanos = confirmDeadlineAfterRestart(nowNanos);
+    }
+
+    /** An inherited lease may have expired during a suspend, so a slow first probe then earns no more of it. */
+    void onSuspend() {
+        confirmDeadlineNanos = earliestConfirmDeadlineNanos;
+    }
+
+    private long confirmDeadlineAfterRestart(long nowNanos) {
+        long slackNanos = AgentTimeouts.nanos(timeouts.leaseSlackMillis());
+        return leaseHandedOver
+                ? WriteLease.endNanosAfterRestart(timeouts, confirmDeadlineNanos + slackNanos, nowNanos) - slackNanos
+                : confirmDeadlineNanos;
     }
 
     /** See {@link AgentCore#setLastRenewalBound}. */
