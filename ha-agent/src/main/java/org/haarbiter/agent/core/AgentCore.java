@@ -86,7 +86,6 @@ public final class AgentCore {
     /** The ID of the restart lease that this agent has requested; 0 for none. */
     private long requestedRestartId;
 
-    private boolean restartCompleted;
     private long enforcedLeaseMillis;
     private String logTruncation = "";
     private List<ServerKill> kills = List.of();
@@ -824,7 +823,6 @@ public final class AgentCore {
      */
     public @Nullable Step nextStep(long nowNanos, long timestampMillis) {
         if (clock.update(nowNanos, timestampMillis)) {
-            restartCompleted = true;
             fencing.onSuspend();
             lease.discard();
             // Requests sent before the suspend are older than the monotonic clock shows, so queued responses must not
@@ -833,9 +831,7 @@ public final class AgentCore {
             requester.clearRounds();
         }
         // No heartbeat precedes the first probe, which takes seconds on a starved host, so it is part of the restart.
-        if (!restartCompleted && hasProbed()) {
-            restartCompleted = true;
-            fencing.onRestartCompleted(nowNanos);
+        if (hasProbed() && fencing.shortenInheritedLease(nowNanos)) {
             lease.holdRestartLease(lease.restartId(), leaseEndNanos());
         }
         Observation server = lastObservation;

@@ -37,6 +37,7 @@ final class FencingPolicy {
     /** What {@link #confirmDeadlineNanos} would be if the first probe took no time. */
     private final long earliestConfirmDeadlineNanos;
 
+    private boolean inheritedLeaseShortened;
     private final boolean leaseHandedOver;
 
     /** How much earlier the unknown lease of a previous agent may end, if the server's commits wait for no acks. */
@@ -104,21 +105,39 @@ final class FencingPolicy {
         previouslyAdopted = true;
     }
 
-    /** Gives up the part of an inherited restart lease that this agent does not need. */
-    void onRestartCompleted(long nowNanos) {
+    /**
+     * Gives up the part of an inherited restart lease that this agent does not need.
+     *
+     * @return false if an earlier call or a suspend has already done so
+     */
+    boolean shortenInheritedLease(long nowNanos) {
+        if (inheritedLeaseShortened) {
+            return false;
+        }
+        inheritedLeaseShortened = true;
         confirmDeadlineNanos = confirmDeadlineAfterRestart(nowNanos);
+        return true;
     }
 
-    /** An inherited lease may have expired during a suspend, so a slow first probe then earns no more of it. */
+    /**
+     * An inherited lease may have expired during a suspend, so a slow first probe then earns no more of it. The
+     * suspended time is not subtracted, because a step of the wall clock looks the same and must not fence a primary.
+     */
     void onSuspend() {
+        inheritedLeaseShortened = true;
         confirmDeadlineNanos = earliestConfirmDeadlineNanos;
     }
 
     private long confirmDeadlineAfterRestart(long nowNanos) {
         long slackNanos = AgentTimeouts.nanos(timeouts.leaseSlackMillis());
         return leaseHandedOver
-                ? WriteLease.endNanosAfterRestart(timeouts, confirmDeadlineNanos + slackNanos, nowNanos) - slackNanos
+                ? WriteLease.endNanosAfterRestart(timeouts, inheritedEndNanos(), nowNanos) - slackNanos
                 : confirmDeadlineNanos;
+    }
+
+    /** The expiry of the previous agent's lease, as far as this agent makes use of it. */
+    private long inheritedEndNanos() {
+        return confirmDeadlineNanos + AgentTimeouts.nanos(timeouts.leaseSlackMillis());
     }
 
     /** See {@link AgentCore#setLastRenewalBound}. */
@@ -234,8 +253,7 @@ final class FencingPolicy {
     }
 
     private HandedOverLease inheritedLease() {
-        return HandedOverLease.of(
-                timeouts, confirmDeadlineNanos + AgentTimeouts.nanos(timeouts.leaseSlackMillis()), fenceGraceNanos);
+        return HandedOverLease.of(timeouts, inheritedEndNanos(), fenceGraceNanos);
     }
 
     /** See {@link AgentCore#mayNeedFence}. */
@@ -390,9 +408,7 @@ final class FencingPolicy {
         if (goal != null) {
             return lease.endNanos();
         }
-        return previouslyAdopted
-                ? confirmDeadlineNanos - shorteningNanos + AgentTimeouts.nanos(timeouts.leaseSlackMillis())
-                : Long.MIN_VALUE;
+        return previouslyAdopted ? inheritedEndNanos() - shorteningNanos : Long.MIN_VALUE;
     }
 
     /**
