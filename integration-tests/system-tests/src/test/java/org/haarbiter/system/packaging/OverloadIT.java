@@ -217,6 +217,7 @@ class OverloadIT {
 
     private static long restartLeasesGranted() throws IOException {
         return cluster.api().events().stream()
+                .filter(event -> event.kind().equals("restart-lease-changed"))
                 .filter(event -> event.message().contains("gets a longer lease"))
                 .count();
     }
