@@ -126,6 +126,13 @@ final class InvariantChecker {
         final TreeMap<String, List<Long>> unreportedAfterCatchUp = new TreeMap<>();
 
         /**
+         * The transactions that a restore has erased from the primary of a lossless group, and that a running master
+         * has not seen. Only the proof by its replicas protects them, so they are added to {@link #unreported} if the
+         * group gets another policy before it has a new primary.
+         */
+        final List<Long> protectedOnlyByProof = new ArrayList<>();
+
+        /**
          * True if, since a primary last became writable, a candidate was selected by comparing the positions of all
          * members.
          */
@@ -384,6 +391,7 @@ final class InvariantChecker {
         }
         if (oldGroup != null && oldGroup.durability() != newGroup.durability()) {
             history.ledger.exempt(write -> true, Exemption.NOT_LOSSLESS);
+            history.unreported.addAll(history.protectedOnlyByProof);
             history.policyNanos = world.eventQueue.now();
         }
         if (oldGroup == null && newGroup.epoch() == 1 && world.restores == 0 && history.replicatedWrite != null) {
@@ -793,6 +801,11 @@ final class InvariantChecker {
         }
     }
 
+    /** Records a restore of a lossless group's primary that does not take it below a running master's mark. */
+    void onRestoreWithinMark(SimServer primary, List<Long> erased) {
+        history(primary.group.name).protectedOnlyByProof.addAll(erased);
+    }
+
     /**
      * Checks, for a group that is not lossless, that a restored server is not made writable in preference to a replica
      * that has the erased transactions. Does not apply once the wait for unreachable replicas has timed out.
@@ -879,6 +892,7 @@ final class InvariantChecker {
         if (epoch > history.promotedEpoch) {
             checkRestartKeptHistory(history, server, epoch);
             checkRestoredPromotion(history, server, epoch);
+            history.protectedOnlyByProof.clear();
         }
         boolean newEpoch = epoch > history.promotedEpoch;
         history.promotedEpoch = epoch;

@@ -117,8 +117,11 @@ final class RestoreFaults {
         for (SimMaster master : world.masters) {
             // A master that last saw the server before the snapshot cannot detect the restore: see
             // docs/explanation/design-notes.md.
-            if (restartAll || !(provedByReplicas || hasReported(master, server, server, erased.get(0)))) {
+            boolean sawErased = hasReported(master, server, server, erased.get(0));
+            if (restartAll || !(provedByReplicas || sawErased)) {
                 faults.killMaster(master, random.millis(50, 400));
+            } else if (!sawErased && master.isUp()) {
+                world.invariants.onRestoreWithinMark(server, erased);
             }
         }
         for (SimServer member : server.group.servers) {
