@@ -28,6 +28,9 @@ final class SimGroup {
     /** The time of the operator's last promote command. */
     long lastPromoteNanos;
 
+    /** Until this time the operator waits for the leader to give up on the member that the last command has named. */
+    long awaitsFallbackUntilNanos;
+
     SimGroup(String name, ReplicationProtocol kind, Policy policy, int size, World world) {
         this.name = name;
         this.kind = kind;

@@ -615,7 +615,9 @@ public final class Simulation {
                 }
                 // Allow time for automatic recovery and for the last promote command.
                 boolean waiting = world.eventQueue.now()
-                        < Math.max(healedNanos + GRACE_PERIOD, group.lastPromoteNanos + PROMOTE_WAIT);
+                        < Math.max(
+                                Math.max(healedNanos + GRACE_PERIOD, group.lastPromoteNanos + PROMOTE_WAIT),
+                                group.awaitsFallbackUntilNanos);
                 if (world.restores > 0) {
                     MasterRestoreFaults.runOperator(world, group, waiting);
                 }
@@ -640,14 +642,24 @@ public final class Simulation {
                 } else if (!waiting
                         && (world.isBlockedBy(group, Rule.SELECT_FAILOVER_CANDIDATE)
                                 || world.isBlockedBy(group, Rule.CANDIDATE_LOST))
+                        // A check that has waited for the fallback comes first.
+                        && world.eventQueue.now() > group.awaitsFallbackUntilNanos + SECOND / 2
                         && world.random.percent(50)) {
                     SimServer other = group.servers.get(world.random.nextInt(group.servers.size()));
                     group.lastPromoteNanos = world.eventQueue.now();
                     world.command(new AdminCommand.Promote(
                             group.name, other.name, false, 0, "operator", "try another member"));
                 } else if (!waiting && world.explain(group.name).contains("accept-data-loss")) {
-                    world.count("operator-accepted-data-loss");
                     String completeServer = world.invariants.serverWithAllWrites(group);
+                    // Until the drain timeout, only the member that the last command has named can be selected.
+                    long fallbackNanos = group.lastPromoteNanos
+                            + world.ruleSettings.waits().drainTimeoutMillis() * 1_000_000L
+                            + SECOND;
+                    if (completeServer != null && world.eventQueue.now() < fallbackNanos) {
+                        group.awaitsFallbackUntilNanos = fallbackNanos;
+                        continue;
+                    }
+                    world.count("operator-accepted-data-loss");
                     if (completeServer != null) {
                         throw new InvariantChecker.Violation(
                                 "15 no needless data-loss override",
