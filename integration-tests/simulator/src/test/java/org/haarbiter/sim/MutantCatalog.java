@@ -1142,6 +1142,31 @@ final class MutantCatalog {
                     "report.requiredAcks() > 0 ?",
                     "report.requiredAcks() > 1 ?"),
             scenarioMutant(
+                    "a restarted master forgets the positions that it saw before it had applied its log",
+                    master("observed/HighWaterMarks"),
+                    "early != null && isAhead(early, received)",
+                    "false"),
+            scenarioMutant(
+                    "a restarted master misses a restore that completes before it has applied its log",
+                    master("observed/HighWaterMarks"),
+                    "wentBack ? earlier : later",
+                    "later"),
+            scenarioMutant(
+                    "a resynced Redis replica keeps its old high-water mark, and counts as restored once selected",
+                    master("observed/HighWaterMarks"),
+                    "|| (onGroupHistory && !received.hasPriorPosition())",
+                    ""),
+            scenarioMutant(
+                    "an agent shortens an inherited restart lease before its first probe",
+                    agent("AgentCore"),
+                    "hasProbed() && fencing.shortenInheritedLease",
+                    "fencing.shortenInheritedLease"),
+            scenarioMutant(
+                    "a slow first probe earns more of an inherited lease after a suspend",
+                    agent("FencingPolicy"),
+                    "confirmDeadlineNanos = earliestConfirmDeadlineNanos;",
+                    ""),
+            scenarioMutant(
                     "a Redis position of an unrelated history is verified by a small high-water mark",
                     master("observed/HighWaterMarks"),
                     " && related",
@@ -1485,7 +1510,7 @@ final class MutantCatalog {
             new Mutant(
                     "a Redis replica counts as restored after a full resync",
                     master("observed/HighWaterMarks"),
-                    List.of("&& !wasResynced(received, tracked.mark, primary)", ""),
+                    List.of("wasResynced(received, tracked.mark, primary) ||", ""),
                     702_100_163,
                     1),
             scenarioMutant(

@@ -62,6 +62,13 @@ public final class HighWaterMarks {
     }
 
     private final TreeMap<String, TrackedMember> members = new TreeMap<>();
+
+    /**
+     * A report with a position from each member that the log does not know, as on a restarted master that has yet to
+     * apply its log. It becomes the member's first mark, unless the member has advanced by then.
+     */
+    private final TreeMap<String, ReceivedReport> earlyReports = new TreeMap<>();
+
     private final long heartbeatTimeoutNanos;
 
     /**
@@ -88,7 +95,12 @@ public final class HighWaterMarks {
                 || report.protocol() != group.protocol()
                 || !group.members().containsKey(member)
                 || !received.data().isValid()) {
-            forget(member);
+            members.remove(member);
+            if (!received.data().isValid()) {
+                earlyReports.remove(member);
+            } else if (hasPosition(received)) {
+                earlyReports.merge(member, received, HighWaterMarks::earlyReportToKeep);
+            }
             // A restarted master receives heartbeats before it has applied its log, and may decide on these reports.
             return confirmed ? received : received.withData(received.data().unverified());
         }
@@ -96,11 +108,13 @@ public final class HighWaterMarks {
             lastWriteNanos = Math.max(lastWriteNanos, received.sinceNanos(MemberClock.RECEIVED));
         }
         boolean exited = report.state() == ServerState.DEAD;
+        ReceivedReport early = earlyReports.remove(member);
+        if (early != null && isAhead(early, received)) {
+            members.put(member, new TrackedMember(markOf(group, early, null, false)));
+        }
         TrackedMember tracked = members.get(member);
         if (tracked == null || isObsolete(tracked.mark, group, received)) {
-            // The report of an exited server has the last position that its agent saw, if any.
-            if (report.state() != ServerState.RUNNING
-                    && !(exited && !received.received().isEmpty())) {
+            if (!hasPosition(received)) {
                 return confirmed ? received : received.withData(received.data().unverified());
             }
             tracked = new TrackedMember(markOf(group, received, null, false));
@@ -131,6 +145,32 @@ public final class HighWaterMarks {
     }
 
     /**
+     * The later report, unless a managed SQL server has restarted with less. An operator may reset a server that is not
+     * managed, and Redis positions cannot be compared across a resync without the primary.
+     */
+    private static ReceivedReport earlyReportToKeep(ReceivedReport earlier, ReceivedReport later) {
+        MemberReport report = earlier.report();
+        boolean wentBack = report.protocol().gtidBased()
+                && report.agentStatus().stamp().epoch() > 0
+                && !report.instance().equals(later.report().instance())
+                && isAhead(earlier, later);
+        return wentBack ? earlier : later;
+    }
+
+    /** True if an earlier report of a member shows data that a later one of the same engine does not. */
+    private static boolean isAhead(ReceivedReport earlier, ReceivedReport later) {
+        return earlier.report().protocol() == later.report().protocol()
+                && !(hasPosition(later) && later.comparablePosition().covers(earlier.comparablePosition()));
+    }
+
+    /** The report of an exited server has the last position that its agent saw, if any. */
+    private static boolean hasPosition(ReceivedReport received) {
+        ServerState state = received.report().state();
+        return state == ServerState.RUNNING
+                || (state == ServerState.DEAD && !received.received().isEmpty());
+    }
+
+    /**
      * True if a restarted Redis primary seems to be below its mark only because Redis has forgotten the mark's history:
      * this master has missed the reports since then. Such a mark neither shows nor rules out a restore.
      */
@@ -157,9 +197,9 @@ public final class HighWaterMarks {
     private void compare(
             TrackedMember tracked, Group group, ReceivedReport received, @Nullable ReceivedReport primary) {
         MemberReport report = received.report();
-        if (!reachesMark(group, received, tracked.mark)
-                && !wasResynced(received, tracked.mark, primary)
-                && !isCurrent(tracked, group, received, primary)) {
+        boolean onGroupHistory =
+                wasResynced(received, tracked.mark, primary) || isCurrent(tracked, group, received, primary);
+        if (!onGroupHistory && !reachesMark(group, received, tracked.mark)) {
             tracked.verified = false;
             if (tracked.belowSinceNanos == null) {
                 tracked.belowSinceNanos = received.arrivedNanos();
@@ -176,8 +216,10 @@ public final class HighWaterMarks {
         tracked.verified = !report.data().unconfirmedStart() || (tracked.verified && recent && related);
         tracked.belowSinceNanos = null;
         // A restarted Redis server's position replaces the mark only once the server is part of the group's history
-        // again.
-        if (!report.protocol().resyncsAutomatically() || received.data().isComplete()) {
+        // again. That cannot wait for its agent: once the server is selected, no primary is left to show it.
+        if (!report.protocol().resyncsAutomatically()
+                || received.data().isComplete()
+                || (onGroupHistory && !received.hasPriorPosition())) {
             tracked.mark = markOf(group, received, tracked.mark, tracked.acksUnlogged);
             tracked.exited = false;
         }
@@ -303,5 +345,6 @@ public final class HighWaterMarks {
     /** Discards a member's mark. */
     public void forget(String member) {
         members.remove(member);
+        earlyReports.remove(member);
     }
 }
