@@ -643,7 +643,7 @@ public final class Simulation {
                         && (world.isBlockedBy(group, Rule.SELECT_FAILOVER_CANDIDATE)
                                 || world.isBlockedBy(group, Rule.CANDIDATE_LOST))
                         // A check that has waited for the fallback comes first.
-                        && world.eventQueue.now() > group.awaitsFallbackUntilNanos + SECOND / 2
+                        && world.eventQueue.now() >= group.awaitsFallbackUntilNanos + SECOND / 2
                         && world.random.percent(50)) {
                     SimServer other = group.servers.get(world.random.nextInt(group.servers.size()));
                     group.lastPromoteNanos = world.eventQueue.now();

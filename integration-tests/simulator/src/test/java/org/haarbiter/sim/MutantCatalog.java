@@ -1149,8 +1149,8 @@ final class MutantCatalog {
             scenarioMutant(
                     "a restarted master misses a restore that completes before it has applied its log",
                     master("observed/HighWaterMarks"),
-                    "wentBack ? earlier : later",
-                    "later"),
+                    "group == null && wentBack(earlier, later)",
+                    "false"),
             scenarioMutant(
                     "a resynced Redis replica keeps its old high-water mark, and counts as restored once selected",
                     master("observed/HighWaterMarks"),

@@ -99,7 +99,11 @@ public final class HighWaterMarks {
             if (!received.data().isValid()) {
                 earlyReports.remove(member);
             } else if (hasPosition(received)) {
-                earlyReports.merge(member, received, HighWaterMarks::earlyReportToKeep);
+                // An agent outside a known group may have been removed from it, and been given other data since.
+                earlyReports.merge(
+                        member,
+                        received,
+                        (earlier, later) -> group == null && wentBack(earlier, later) ? earlier : later);
             }
             // A restarted master receives heartbeats before it has applied its log, and may decide on these reports.
             return confirmed ? received : received.withData(received.data().unverified());
@@ -110,7 +114,7 @@ public final class HighWaterMarks {
         boolean exited = report.state() == ServerState.DEAD;
         ReceivedReport early = earlyReports.remove(member);
         if (early != null && isAhead(early, received)) {
-            members.put(member, new TrackedMember(markOf(group, early, null, false)));
+            members.put(member, new TrackedMember(earlyMarkOf(group, early)));
         }
         TrackedMember tracked = members.get(member);
         if (tracked == null || isObsolete(tracked.mark, group, received)) {
@@ -145,16 +149,28 @@ public final class HighWaterMarks {
     }
 
     /**
-     * The later report, unless a managed SQL server has restarted with less. An operator may reset a server that is not
-     * managed, and Redis positions cannot be compared across a resync without the primary.
+     * True if a managed SQL server has restarted with less data. An operator may reset a server that is not managed,
+     * and Redis positions cannot be compared across a resync without the primary.
      */
-    private static ReceivedReport earlyReportToKeep(ReceivedReport earlier, ReceivedReport later) {
+    private static boolean wentBack(ReceivedReport earlier, ReceivedReport later) {
         MemberReport report = earlier.report();
-        boolean wentBack = report.protocol().gtidBased()
+        return report.protocol().gtidBased()
                 && report.agentStatus().stamp().epoch() > 0
                 && !report.instance().equals(later.report().instance())
                 && isAhead(earlier, later);
-        return wentBack ? earlier : later;
+    }
+
+    /** A single report does not show which of a MariaDB primary's commits had completed. */
+    private Mark earlyMarkOf(Group group, ReceivedReport early) {
+        Mark mark = markOf(group, early, null, false);
+        return new Mark(
+                mark.instance(),
+                mark.received(),
+                mark.applied(),
+                group.protocol().positionHasWaitingCommits() ? group.protocol().parse("") : mark.completed(),
+                mark.unackedUpTo(),
+                mark.writableEpoch(),
+                mark.arrivedNanos());
     }
 
     /** True if an earlier report of a member shows data that a later one of the same engine does not. */
