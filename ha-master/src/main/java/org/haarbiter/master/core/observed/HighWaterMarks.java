@@ -65,7 +65,7 @@ public final class HighWaterMarks {
 
     /**
      * A report with a position from each member that the log does not know, as on a restarted master that has yet to
-     * apply its log. It becomes the member's first mark, unless the member has advanced by then.
+     * apply its log. It becomes the member's first mark if the next position falls short of it.
      */
     private final TreeMap<String, ReceivedReport> earlyReports = new TreeMap<>();
 
@@ -112,7 +112,7 @@ public final class HighWaterMarks {
             lastWriteNanos = Math.max(lastWriteNanos, received.sinceNanos(MemberClock.RECEIVED));
         }
         boolean exited = report.state() == ServerState.DEAD;
-        ReceivedReport early = earlyReports.remove(member);
+        ReceivedReport early = hasPosition(received) ? earlyReports.remove(member) : null;
         if (early != null && isAhead(early, received)) {
             members.put(member, new TrackedMember(earlyMarkOf(group, early)));
         }
@@ -176,7 +176,7 @@ public final class HighWaterMarks {
     /** True if an earlier report of a member shows data that a later one of the same engine does not. */
     private static boolean isAhead(ReceivedReport earlier, ReceivedReport later) {
         return earlier.report().protocol() == later.report().protocol()
-                && !(hasPosition(later) && later.comparablePosition().covers(earlier.comparablePosition()));
+                && !later.comparablePosition().covers(earlier.comparablePosition());
     }
 
     /** The report of an exited server has the last position that its agent saw, if any. */
