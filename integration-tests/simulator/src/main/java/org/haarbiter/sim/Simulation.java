@@ -517,7 +517,7 @@ public final class Simulation {
                         world.count("reprovisioned-removed");
                         server.provision(primary);
                     }
-                } else if (isReportedErrant(world, server)) {
+                } else if (isReportedErrant(world, server) || isReportedMissingTransactions(world, server)) {
                     world.count("rebuilt-non-member");
                     world.command(new AdminCommand.Rebuild(
                             group.name, server.name, null, 0, "operator", "its data can be discarded"));
@@ -540,7 +540,7 @@ public final class Simulation {
                             // Commits that wait for an ack are not in the primary's position, so they look errant on
                             // this server, which may be the only one that could acknowledge them.
                             || isReportedErrant(world, server)
-                            || world.explainJoin(group).startsWith(server.name + " is missing transactions "))) {
+                            || isReportedMissingTransactions(world, server))) {
                 world.command(
                         new AdminCommand.Rebuild(group.name, server.name, null, 0, "operator", "errant transactions"));
             }
@@ -549,6 +549,10 @@ public final class Simulation {
 
     private static boolean isReportedErrant(World world, SimServer server) {
         return world.explainJoin(server.group).startsWith(server.name + " has errant transactions ");
+    }
+
+    private static boolean isReportedMissingTransactions(World world, SimServer server) {
+        return world.explainJoin(server.group).startsWith(server.name + " is missing transactions ");
     }
 
     /**
