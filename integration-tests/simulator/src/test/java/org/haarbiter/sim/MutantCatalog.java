@@ -1129,7 +1129,7 @@ final class MutantCatalog {
             scenarioMutant(
                     "commits that succeeded when a primary stopped requiring acks count as rolled back",
                     master("observed/HighWaterMarks"),
-                    "keepsAcks && report",
+                    "usesBound && report",
                     "report"),
             scenarioMutant(
                     "a restored primary is trusted to have kept its cancelled commits",
@@ -1139,8 +1139,8 @@ final class MutantCatalog {
             scenarioMutant(
                     "a MariaDB primary must return with commits that began to wait before the log required acks",
                     master("observed/HighWaterMarks"),
-                    "report.requiredAcks() > 0 ?",
-                    "report.requiredAcks() > 1 ?"),
+                    "usesBound && report.requiredAcks() > 0",
+                    "usesBound && report.requiredAcks() > 1"),
             scenarioMutant(
                     "a restarted master forgets the positions that it saw before it had applied its log",
                     master("observed/HighWaterMarks"),
@@ -1151,6 +1151,16 @@ final class MutantCatalog {
                     master("observed/HighWaterMarks"),
                     "group == null && wentBack(earlier, later)",
                     "false"),
+            scenarioMutant(
+                    "a restarted master takes a MariaDB primary's waiting commits for completed ones",
+                    master("observed/HighWaterMarks"),
+                    "report.protocol().parse(\"\") : applied",
+                    "applied : applied"),
+            scenarioMutant(
+                    "a restarted master lets a MariaDB primary return without the commits that had no ack",
+                    master("observed/HighWaterMarks"),
+                    "|| completed.isEmpty()",
+                    ""),
             scenarioMutant(
                     "a resynced Redis replica keeps its old high-water mark, and counts as restored once selected",
                     master("observed/HighWaterMarks"),
@@ -1493,8 +1503,8 @@ final class MutantCatalog {
             scenarioMutant(
                     "a MariaDB commit counts as completed although it waits",
                     master("observed/HighWaterMarks"),
-                    "report.waitingMillis() > 0",
-                    "false"),
+                    "if (report.waitingMillis() > 0)",
+                    "if (false)"),
             new Mutant(
                     "a sealed replica that had stopped its acks hides a semi-sync client outside the group",
                     master("rules/acks/UnmanagedAcksRule"),

@@ -25,10 +25,11 @@ public final class HighWaterMarks {
      *     unapplied part
      * @param applied the part that survives a crash of a durable server
      * @param completed the same without a MariaDB primary's commits that may have been in progress, which its crash
-     *     recovery removes. It may lack the writes since the report before
+     *     recovery removes. It may lack the writes since the report before. Empty while no report has shown that
+     *     any have completed
      * @param unackedUpTo the reported {@link org.haarbiter.common.model.report.AckStatus#unackedUpTo} if the member
      *     required acks and cannot have stopped that unreported: it has exited, or the log had yet to record those
-     *     acks. Otherwise empty
+     *     acks. Also while {@code completed} is empty. Otherwise empty
      * @param writableEpoch the epoch at which the member was the writable primary; 0 if it was not
      * @param arrivedNanos when the report arrived, on the master's monotonic clock
      */
@@ -114,7 +115,7 @@ public final class HighWaterMarks {
         boolean exited = report.state() == ServerState.DEAD;
         ReceivedReport early = hasPosition(received) ? earlyReports.remove(member) : null;
         if (early != null && isAhead(early, received)) {
-            members.put(member, new TrackedMember(earlyMarkOf(group, early)));
+            members.put(member, new TrackedMember(markOf(group, early, null, false)));
         }
         TrackedMember tracked = members.get(member);
         if (tracked == null || isObsolete(tracked.mark, group, received)) {
@@ -158,19 +159,6 @@ public final class HighWaterMarks {
                 && report.agentStatus().stamp().epoch() > 0
                 && !report.instance().equals(later.report().instance())
                 && isAhead(earlier, later);
-    }
-
-    /** A single report does not show which of a MariaDB primary's commits had completed. */
-    private Mark earlyMarkOf(Group group, ReceivedReport early) {
-        Mark mark = markOf(group, early, null, false);
-        return new Mark(
-                mark.instance(),
-                mark.received(),
-                mark.applied(),
-                group.protocol().positionHasWaitingCommits() ? group.protocol().parse("") : mark.completed(),
-                mark.unackedUpTo(),
-                mark.writableEpoch(),
-                mark.arrivedNanos());
     }
 
     /** True if an earlier report of a member shows data that a later one of the same engine does not. */
@@ -253,20 +241,30 @@ public final class HighWaterMarks {
         Position position =
                 prior.isEmpty() ? received.received() : report.protocol().parse(prior);
         Position applied = prior.isEmpty() ? received.applied() : position;
+        Position completed = completedPart(received, applied, previous);
+        boolean usesBound = keepsAcks || completed.isEmpty();
         return new Mark(
                 report.instance(),
                 position,
                 applied,
-                previous == null ? applied : completedPart(received, applied, previous),
-                keepsAcks && report.requiredAcks() > 0 ? report.ackStatus().unackedUpTo() : "",
+                completed,
+                usesBound && report.requiredAcks() > 0 ? report.ackStatus().unackedUpTo() : "",
                 report.writableEpoch(),
                 received.arrivedNanos());
     }
 
     /** A commit has completed once a later report shows others after it, or a running server has long been idle. */
-    private Position completedPart(ReceivedReport received, Position applied, Mark previous) {
+    private Position completedPart(ReceivedReport received, Position applied, @Nullable Mark previous) {
         MemberReport report = received.report();
-        if (!report.protocol().positionHasWaitingCommits() || !report.instance().equals(previous.instance())) {
+        if (!report.protocol().positionHasWaitingCommits()) {
+            return applied;
+        }
+        if (previous == null) {
+            // A single report does not show which commits were still waiting for an ack.
+            boolean mayWait = report.requiredAcks() != 0 || report.waitingMillis() > 0;
+            return mayWait ? report.protocol().parse("") : applied;
+        }
+        if (!report.instance().equals(previous.instance())) {
             return applied;
         }
         if (report.waitingMillis() > 0) {
