@@ -1609,7 +1609,8 @@ final class SimServer extends SimProcess {
         if (pendingCommits.isEmpty()) {
             callback.complete(null);
         } else if (eventQueue.now() > deadline) {
-            writable = true;
+            // A failed drain turns only read_only off again, so a fence still holds.
+            writable = !offline;
             callback.complete("commits wait for acknowledgements");
         } else if (alive.getAsBoolean()) {
             schedule(5_000_000, () -> drain(alive, deadline, callback));
