@@ -1162,6 +1162,11 @@ final class MutantCatalog {
                     "|| completed.isEmpty()",
                     ""),
             scenarioMutant(
+                    "a restarted Redis replica with unknown loss replaces an in-sync one with a higher offset",
+                    master("rules/selection/FullRestartRecovery"),
+                    "PositionComparison.wasRolledBack(snapshot, other, replicas)",
+                    "false"),
+            scenarioMutant(
                     "a resynced Redis replica keeps its old high-water mark, and counts as restored once selected",
                     master("observed/HighWaterMarks"),
                     "|| (onGroupHistory && !received.hasPriorPosition())",
@@ -1557,7 +1562,7 @@ final class MutantCatalog {
             scenarioMutant(
                     "a bounded group's restarted replica is promoted although a former primary has newer data",
                     master("rules/selection/FullRestartRecovery"),
-                    "if (outOfSync != null)",
+                    "if (higher != null)",
                     "if (false)"),
             scenarioMutant(
                     "a barrier of an earlier process makes a replica complete",

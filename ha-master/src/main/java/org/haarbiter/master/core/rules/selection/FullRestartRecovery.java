@@ -117,16 +117,16 @@ final class FullRestartRecovery {
                                     + survivor.report().member(),
                             RecoveryAdvice.manualRecovery(snapshot));
                 }
-                String outOfSync = outOfSyncMemberAhead(snapshot, best);
-                if (outOfSync != null) {
+                String higher = aheadOfRestartedCandidate(snapshot, best, nonEmpty);
+                if (higher != null) {
                     return new Block(
                             group.primary() + " restarted with no data, "
                                     + best.report().member()
-                                    + " was restarted too, and " + outOfSync
-                                    + ", which is out of sync, has a higher replication offset",
-                            snapshot.isInState(ServerState.RUNNING, outOfSync)
-                                    ? RecoveryAdvice.acceptDataLoss(snapshot, outOfSync)
-                                    : new Remedy("Bring " + outOfSync + " back, or remove it.", ""));
+                                    + " was restarted too, and " + higher
+                                    + " has a higher replication offset",
+                            snapshot.isInState(ServerState.RUNNING, higher)
+                                    ? RecoveryAdvice.acceptDataLoss(snapshot, higher)
+                                    : new Remedy("Bring " + higher + " back, or remove it.", ""));
                 }
                 ReceivedReport ahead = aheadOfLaggingCandidate(snapshot, best, nonEmpty);
                 if (ahead != null) {
@@ -242,10 +242,12 @@ final class FullRestartRecovery {
     }
 
     /**
-     * With bounded durability, an out-of-sync member with a higher offset than a restarted candidate whose loss may
-     * exceed the limit; otherwise null. A former primary may have the only copy of the later writes.
+     * With bounded durability, a member that was passed over although it has a higher offset than a restarted candidate
+     * whose loss may exceed the limit; otherwise null. A former primary may have the only copy of the later writes, and
+     * so may a replica that is only suspected of a restore.
      */
-    private static @Nullable String outOfSyncMemberAhead(GroupSnapshot snapshot, ReceivedReport candidate) {
+    private static @Nullable String aheadOfRestartedCandidate(
+            GroupSnapshot snapshot, ReceivedReport candidate, List<ReceivedReport> replicas) {
         Group group = snapshot.adopted();
         long lostMillis = candidate.report().data().lostMillis();
         if (group.durability() != Durability.BOUNDED
@@ -254,10 +256,13 @@ final class FullRestartRecovery {
             return null;
         }
         return group.members().values().stream()
-                .filter(member -> member.status() == MembershipStatus.OUT_OF_SYNC && member.addition() == null)
+                .filter(member -> member.addition() == null)
                 .map(member -> snapshot.reportOf(member.name()))
                 .filter(Objects::nonNull)
                 .filter(other -> !other.report().data().empty() && offset(other) > offset(candidate))
+                .filter(other -> group.member(other.report().member()).status() == MembershipStatus.OUT_OF_SYNC
+                        || (!other.data().lostAppliedTransactions()
+                                && PositionComparison.wasRolledBack(snapshot, other, replicas)))
                 .max(Comparator.comparingLong(FullRestartRecovery::offset))
                 .map(other -> other.report().member())
                 .orElse(null);
