@@ -477,8 +477,9 @@ final class InvariantChecker {
         history.replicatedWrite = null;
         if (holders.stream()
                 .allMatch(holder -> (holder.followEpoch == 0 || holder.acksTampered)
-                        && !servers.agent(holder.name).isUp())) {
-            // An operator has turned its acks on, and no report can show that the server has the write.
+                        && (!servers.agent(holder.name).isUp()
+                                || (holder.followEpoch == 0 && !group.members().containsKey(holder.name))))) {
+            // An operator has turned its acks on, and no member's report can show that the server has the write.
             exemptUntilDetected(write, Exemption.OUTSIDE_CLIENT);
         } else {
             history.ackedByUncounted.add(write);
