@@ -475,15 +475,23 @@ final class InvariantChecker {
         }
         world.count("acked-by-uncounted-member");
         history.replicatedWrite = null;
-        if (holders.stream()
-                .allMatch(holder -> (holder.followEpoch == 0 || holder.acksTampered)
-                        && (!servers.agent(holder.name).isUp()
-                                || (holder.followEpoch == 0 && !group.members().containsKey(holder.name))))) {
-            // An operator has turned its acks on, and no member's report can show that the server has the write.
+        if (holders.stream().allMatch(holder -> hasUnrevealedAcks(group, holder))) {
             exemptUntilDetected(write, Exemption.OUTSIDE_CLIENT);
         } else {
             history.ackedByUncounted.add(write);
         }
+    }
+
+    /**
+     * True if an operator has turned the server's acks on, and its own reports cannot reveal that. The masters use no
+     * position of a non-member, and an asynchronous replica is often ahead of the sync set without having sent an ack.
+     */
+    private boolean hasUnrevealedAcks(Group group, SimServer holder) {
+        boolean agentDown = !simGroup(group).agent(holder.name).isUp();
+        boolean replica =
+                group.replicas().stream().anyMatch(member -> member.name().equals(holder.name));
+        return (holder.followEpoch == 0 && (agentDown || !group.members().containsKey(holder.name)))
+                || (holder.acksTampered && (agentDown || replica));
     }
 
     private SimGroup simGroup(Group group) {
