@@ -1169,7 +1169,7 @@ final class MutantCatalog {
             scenarioMutant(
                     "a resynced Redis replica keeps its old high-water mark, and counts as restored once selected",
                     master("observed/HighWaterMarks"),
-                    "|| (onGroupHistory && !received.hasPriorPosition())",
+                    "|| (!received.hasPriorPosition() && isOnGroupHistory(tracked, group, received, primary))",
                     ""),
             scenarioMutant(
                     "an agent shortens an inherited restart lease before its first probe",

@@ -201,9 +201,7 @@ public final class HighWaterMarks {
     private void compare(
             TrackedMember tracked, Group group, ReceivedReport received, @Nullable ReceivedReport primary) {
         MemberReport report = received.report();
-        boolean onGroupHistory =
-                wasResynced(received, tracked.mark, primary) || isCurrent(tracked, group, received, primary);
-        if (!onGroupHistory && !reachesMark(group, received, tracked.mark)) {
+        if (!reachesMark(group, received, tracked.mark) && !isOnGroupHistory(tracked, group, received, primary)) {
             tracked.verified = false;
             if (tracked.belowSinceNanos == null) {
                 tracked.belowSinceNanos = received.arrivedNanos();
@@ -218,15 +216,20 @@ public final class HighWaterMarks {
         boolean related = !received.hasPriorPosition()
                 || marked.countAheadOf(received.comparablePosition()) < marked.transactions();
         tracked.verified = !report.data().unconfirmedStart() || (tracked.verified && recent && related);
-        tracked.belowSinceNanos = null;
         // A restarted Redis server's position replaces the mark only once the server is part of the group's history
         // again. That cannot wait for its agent: once the server is selected, no primary is left to show it.
         if (!report.protocol().resyncsAutomatically()
                 || received.data().isComplete()
-                || (onGroupHistory && !received.hasPriorPosition())) {
+                || (!received.hasPriorPosition() && isOnGroupHistory(tracked, group, received, primary))) {
             tracked.mark = markOf(group, received, tracked.mark, tracked.acksUnlogged);
             tracked.exited = false;
         }
+        tracked.belowSinceNanos = null;
+    }
+
+    private boolean isOnGroupHistory(
+            TrackedMember tracked, Group group, ReceivedReport received, @Nullable ReceivedReport primary) {
+        return wasResynced(received, tracked.mark, primary) || isCurrent(tracked, group, received, primary);
     }
 
     private Mark markOf(Group group, ReceivedReport received, @Nullable Mark previous, boolean keepsAcks) {
