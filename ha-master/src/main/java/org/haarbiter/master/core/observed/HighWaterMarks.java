@@ -97,15 +97,7 @@ public final class HighWaterMarks {
                 || !group.members().containsKey(member)
                 || !received.data().isValid()) {
             members.remove(member);
-            if (!received.data().isValid()) {
-                earlyReports.remove(member);
-            } else if (hasPosition(received)) {
-                // An agent outside a known group may have been removed from it, and been given other data since.
-                earlyReports.merge(
-                        member,
-                        received,
-                        (earlier, later) -> group == null && wentBack(earlier, later) ? earlier : later);
-            }
+            recordEarlyReport(group, received);
             // A restarted master receives heartbeats before it has applied its log, and may decide on these reports.
             return confirmed ? received : received.withData(received.data().unverified());
         }
@@ -113,17 +105,15 @@ public final class HighWaterMarks {
             lastWriteNanos = Math.max(lastWriteNanos, received.sinceNanos(MemberClock.RECEIVED));
         }
         boolean exited = report.state() == ServerState.DEAD;
-        ReceivedReport early = hasPosition(received) ? earlyReports.remove(member) : null;
-        if (early != null && isAhead(early, received)) {
-            members.put(member, new TrackedMember(markOf(group, early, null, false)));
-        }
         TrackedMember tracked = members.get(member);
+        if (tracked == null && hasPosition(received)) {
+            tracked = track(group, takeFirstReport(group, received));
+        }
         if (tracked == null || isObsolete(tracked.mark, group, received)) {
             if (!hasPosition(received)) {
                 return confirmed ? received : received.withData(received.data().unverified());
             }
-            tracked = new TrackedMember(markOf(group, received, null, false));
-            members.put(member, tracked);
+            tracked = track(group, received);
         }
         if (report.state() == ServerState.RUNNING) {
             tracked.acksUnlogged = report.requiredAcks() == 0 || (tracked.acksUnlogged && !group.commitsWait());
@@ -147,6 +137,32 @@ public final class HighWaterMarks {
             data = data.awaiting(tracked.mark);
         }
         return received.withData(data);
+    }
+
+    /** Starts the member's mark afresh at this report. */
+    private TrackedMember track(Group group, ReceivedReport received) {
+        var tracked = new TrackedMember(markOf(group, received, null, false));
+        members.put(received.report().member(), tracked);
+        return tracked;
+    }
+
+    private void recordEarlyReport(@Nullable Group group, ReceivedReport received) {
+        String member = received.report().member();
+        if (!received.data().isValid()) {
+            earlyReports.remove(member);
+        } else if (hasPosition(received)) {
+            // An agent outside a known group may have been removed from it, and been given other data since.
+            earlyReports.merge(
+                    member, received, (earlier, later) -> group == null && wentBack(earlier, later) ? earlier : later);
+        }
+    }
+
+    /** Removes the member's early report, and returns it if it shows data that the member should still have. */
+    private ReceivedReport takeFirstReport(Group group, ReceivedReport received) {
+        String member = received.report().member();
+        ReceivedReport early = earlyReports.remove(member);
+        boolean rebuilding = group.member(member).donor() != null;
+        return early != null && isAhead(early, received) && !rebuilding ? early : received;
     }
 
     /**
