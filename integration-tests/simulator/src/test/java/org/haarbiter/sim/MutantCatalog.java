@@ -1152,6 +1152,16 @@ final class MutantCatalog {
                     "group == null && wentBack(earlier, later)",
                     "false"),
             scenarioMutant(
+                    "a restarted master misses a Redis restore that completes before it has applied its log",
+                    master("observed/HighWaterMarks"),
+                    " || later.hasPriorPosition()",
+                    ""),
+            scenarioMutant(
+                    "a restarted master misses an Elasticsearch restore that completes before it has applied its log",
+                    master("observed/HighWaterMarks"),
+                    "!report.protocol().resyncsAutomatically() || later",
+                    "report.protocol().gtidBased() || later"),
+            scenarioMutant(
                     "a restarted master takes a MariaDB primary's waiting commits for completed ones",
                     master("observed/HighWaterMarks"),
                     "report.protocol().parse(\"\") : applied",

@@ -166,12 +166,12 @@ public final class HighWaterMarks {
     }
 
     /**
-     * True if a managed SQL server has restarted with less data. An operator may reset a server that is not managed,
-     * and Redis positions cannot be compared across a resync without the primary.
+     * True if a managed server has restarted with less data. An operator may reset a server that is not managed. Only a
+     * Redis server's position from before its restart counts: a resync cannot be recognized without the primary.
      */
     private static boolean wentBack(ReceivedReport earlier, ReceivedReport later) {
         MemberReport report = earlier.report();
-        return report.protocol().gtidBased()
+        return (!report.protocol().resyncsAutomatically() || later.hasPriorPosition())
                 && report.agentStatus().stamp().epoch() > 0
                 && !report.instance().equals(later.report().instance())
                 && isAhead(earlier, later);
