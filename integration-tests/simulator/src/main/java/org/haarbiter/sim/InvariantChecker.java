@@ -488,10 +488,12 @@ final class InvariantChecker {
      */
     private boolean hasUnrevealedAcks(Group group, SimServer holder) {
         boolean agentDown = !simGroup(group).agent(holder.name).isUp();
-        boolean replica =
-                group.replicas().stream().anyMatch(member -> member.name().equals(holder.name));
         return (holder.followEpoch == 0 && (agentDown || !group.members().containsKey(holder.name)))
-                || (holder.acksTampered && (agentDown || replica));
+                || (holder.acksTampered && (agentDown || isInSyncReplica(group, holder)));
+    }
+
+    private static boolean isInSyncReplica(Group group, SimServer server) {
+        return group.replicas().stream().anyMatch(member -> member.name().equals(server.name));
     }
 
     private SimGroup simGroup(Group group) {
@@ -1179,7 +1181,7 @@ final class InvariantChecker {
         if (group == null
                 || history.lastPromoted != source
                 || !group.primary().equals(source.name)
-                || group.replicas().stream().noneMatch(member -> member.name().equals(replica.name))) {
+                || !isInSyncReplica(group, replica)) {
             return;
         }
         if (!world.excuses(Exemption.REUSED_GTID, history.lossEpoch > 0)) {
