@@ -107,7 +107,8 @@ public final class HighWaterMarks {
         boolean exited = report.state() == ServerState.DEAD;
         TrackedMember tracked = members.get(member);
         if (tracked == null && hasPosition(received)) {
-            tracked = track(group, takeFirstReport(group, received));
+            ReceivedReport early = earlyReports.remove(member);
+            tracked = track(group, early != null && isAhead(early, received) ? early : received);
         }
         if (tracked == null || isObsolete(tracked.mark, group, received)) {
             if (!hasPosition(received)) {
@@ -155,14 +156,6 @@ public final class HighWaterMarks {
             earlyReports.merge(
                     member, received, (earlier, later) -> group == null && wentBack(earlier, later) ? earlier : later);
         }
-    }
-
-    /** Removes the member's early report, and returns it if it shows data that the member should still have. */
-    private ReceivedReport takeFirstReport(Group group, ReceivedReport received) {
-        String member = received.report().member();
-        ReceivedReport early = earlyReports.remove(member);
-        boolean rebuilding = group.member(member).donor() != null;
-        return early != null && isAhead(early, received) && !rebuilding ? early : received;
     }
 
     /**

@@ -399,6 +399,9 @@ public final class LosslessProof {
             } else if (lastReport.mayBeClone(group)) {
                 text.append(
                         "; " + member + " reports from " + lastReport.report().address() + " and may be a clone");
+            } else if (group.member(member).donor() != null) {
+                // A rebuild erases the member's data on purpose.
+                continue;
             } else if (lastReport.data().lostAppliedTransactions()) {
                 text.append(
                         "; " + member + " has less data than it reported before, as after a restore from a snapshot");
