@@ -1247,7 +1247,7 @@ final class InvariantChecker {
             boolean replicating = group.members().containsKey(server.name)
                     && group.member(server.name).status() == MembershipStatus.IN_SYNC;
             // design-notes.md: after a reuse of its GTIDs, a member needs a rebuild, whatever its data is.
-            boolean reusedGtids = world.config.unattended() && group.reusedBeyond(server.name) != null;
+            boolean reusedGtids = world.config.unattended() && RebuildFaults.mayHaveReusedGtids(world, group, server);
             if (!replicating
                     && !world.excuses(
                             Exemption.MANUAL_REBUILD,

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Objects;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.master.core.observed.RebuildLimits;
+import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.membership.RebuildRules;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -79,6 +80,17 @@ final class RebuildFaults {
                                                 .snapshot(group.name(), leader.clock(), world.timestampMillis()),
                                         member)
                                 == null);
+    }
+
+    /**
+     * True if the server's GTIDs no longer identify its data. The log shows that, or else the server's return after a
+     * promotion that did not know its position. Unlike a real server, it keeps its UUID in a rebuild.
+     */
+    static boolean mayHaveReusedGtids(World world, Group group, SimServer server) {
+        SimMaster leader = world.leader();
+        ReceivedReport lastReport =
+                leader == null ? null : leader.arbiter().reportsOf(group.name()).get(server.name);
+        return group.reusedBeyond(server.name) != null || (lastReport != null && lastReport.hasReusedGtids(group));
     }
 
     /**

@@ -512,7 +512,8 @@ public final class Simulation {
                 // A removed member can rejoin with a copy of the primary's data. If its GTIDs were reused, the masters
                 // trust only their own copy.
                 if (committed.history().membership().removed().contains(server.name)
-                        && (committed.reusedBeyond(server.name) == null || !isReportedErrant(world, server))) {
+                        && (!RebuildFaults.mayHaveReusedGtids(world, committed, server)
+                                || !isReportedErrant(world, server))) {
                     if (world.random.percent(10)) {
                         world.count("reprovisioned-removed");
                         server.provision(primary);
