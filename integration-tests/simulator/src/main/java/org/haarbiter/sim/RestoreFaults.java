@@ -181,6 +181,11 @@ final class RestoreFaults {
         if (!agent.isUp() || agent.isFrozen() || (server.writable && agent.leaseNanos() < FRESH_LEASE_NANOS)) {
             return;
         }
+        // MasterRestoreFaults has counted on this agent's stamp to reveal the restore.
+        Group committed = world.committed(server.group);
+        if (world.restores > 0 && (committed == null || !committed.issued(agent.storedStamp()))) {
+            return;
+        }
         world.count(server.writable ? "fault-state-lost-writable" : "fault-state-lost");
         world.eventQueue.log("the agent of " + server.name + " loses its state directory");
         if (server.writable) {
