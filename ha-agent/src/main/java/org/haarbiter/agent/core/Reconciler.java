@@ -19,6 +19,7 @@ import org.haarbiter.common.model.goal.PreparationTask.Action;
 import org.haarbiter.common.model.goal.RoleGoal;
 import org.haarbiter.common.model.goal.TargetRole;
 import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.ReplicationProtocol;
 import org.haarbiter.common.model.report.CancelledCommits;
 import org.haarbiter.common.model.report.DataValidity;
 import org.jspecify.annotations.Nullable;
@@ -65,7 +66,8 @@ final class Reconciler {
     /** The epoch in which this agent has promoted the current process; 0 if it has not, or it has replicated since. */
     private long promotedEpoch;
 
-    private String cancelledAtPromotion = "";
+    /** The position of the cancelled commits that the server lacked when its last promotion began; null if none. */
+    private @Nullable String cancelledGivenUp;
 
     /** A source whose host name has moved, until the server has reconnected. */
     private @Nullable HostPort movedSource;
@@ -173,16 +175,17 @@ final class Reconciler {
      * has them. The leader would require them of every later primary.
      */
     CancelledCommits cancelledCommits(Observation server, long fullResponseNanos) {
+        boolean outdated = server.ackStatus().cancelledUpTo().equals(cancelledGivenUp)
+                && mayBePromoted
+                && fullResponseNanos <= promotedNanos;
+        return outdated ? CancelledCommits.NONE : server.ackStatus().cancelled();
+    }
+
+    /** Valid only before a promotion: later writes reuse the GTIDs of the commits that a crash recovery has removed. */
+    private boolean lacksCancelledCommits(Observation server) {
         String cancelled = server.ackStatus().cancelledUpTo();
-        boolean outdated =
-                cancelled.equals(cancelledAtPromotion) && mayBePromoted && fullResponseNanos <= promotedNanos;
-        return outdated
-                        && !capabilities
-                                .protocol()
-                                .parse(server.applied())
-                                .covers(capabilities.protocol().parse(cancelled))
-                ? CancelledCommits.NONE
-                : server.ackStatus().cancelled();
+        ReplicationProtocol protocol = capabilities.protocol();
+        return !cancelled.isEmpty() && !protocol.parse(server.applied()).covers(protocol.parse(cancelled));
     }
 
     /**
@@ -454,7 +457,8 @@ final class Reconciler {
         state = state.beforeStep(step);
         if (step instanceof Step.Promote) {
             mayBePromoted = true;
-            cancelledAtPromotion = server.ackStatus().cancelledUpTo();
+            cancelledGivenUp =
+                    lacksCancelledCommits(server) ? server.ackStatus().cancelledUpTo() : null;
         }
         acks.onStepStarted(step);
         rebuildAttempted |= step instanceof Step.Rebuild && goal.isAutomaticRebuild();

@@ -1069,8 +1069,13 @@ final class MutantCatalog {
             scenarioMutant(
                     "a promoted server reports the cancelled commits that it has given up",
                     agent("Reconciler"),
-                    "return outdated &&",
-                    "return false &&"),
+                    "return outdated ? CancelledCommits",
+                    "return false ? CancelledCommits"),
+            scenarioMutant(
+                    "new writes with the GTIDs of given-up commits make a promoted server report those again",
+                    agent("Reconciler"),
+                    "return outdated ? CancelledCommits",
+                    "return outdated && lacksCancelledCommits(server) ? CancelledCommits"),
             scenarioMutant(
                     "a high-water mark ignores the prior position of a complete Redis member",
                     master("observed/HighWaterMarks"),
