@@ -287,6 +287,11 @@ final class InvariantChecker {
         return history(group.name).lastAckNanos >= nanos;
     }
 
+    /** True if a selection has admitted that it may lose writes. */
+    boolean hasSelectedWithoutProof(SimGroup group) {
+        return history(group.name).claims.values().stream().anyMatch(DataLoss::mayLoseWrites);
+    }
+
     /** The primary of the highest epoch that any agent has accepted, or else the one before the adoption. */
     String latestPrimary(SimGroup group) {
         var latest = history(group.name).primaries.lastEntry();

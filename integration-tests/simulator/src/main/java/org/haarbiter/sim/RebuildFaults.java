@@ -95,9 +95,10 @@ final class RebuildFaults {
 
     /**
      * The only operator's command in an unattended run. The leader must not erase a cancelled commit that the primary
-     * lacks. If every other member has one, commits wait until an operator rebuilds one of these members.
+     * lacks, nor errant transactions after a failover without a lossless proof. If every other member has such data,
+     * commits wait until an operator rebuilds one of these members.
      */
-    static void rebuildIfAllHaveCancelledCommits(World world, SimGroup simGroup) {
+    static void rebuildIfAllMayHaveOnlyCopies(World world, SimGroup simGroup) {
         Group group = world.committed(simGroup);
         SimMaster leader = world.leader();
         if (leader == null || group == null || !group.phase().isSteady()) {
@@ -108,10 +109,19 @@ final class RebuildFaults {
                 simGroup.servers.stream().filter(server -> server != primary).toList();
         if (world.excuses(
                 Exemption.MANUAL_REBUILD,
-                others.stream().allMatch(server -> server.hasCancelledCommitsMissingFrom(primary)))) {
+                others.stream()
+                        .allMatch(server -> server.hasCancelledCommitsMissingFrom(primary)
+                                || isErrantWithoutProof(world, group, server, primary)))) {
             leader.command(
                     new AdminCommand.Rebuild(group.name(), others.get(0).name, null, 0, "operator", "commits wait"));
         }
+    }
+
+    private static boolean isErrantWithoutProof(World world, Group group, SimServer server, SimServer primary) {
+        return group.protocol().gtidBased()
+                && world.invariants.hasSelectedWithoutProof(server.group)
+                && !group.history().writerHistory().divergenceOf(server.name).proved()
+                && (server.firstMissingFrom(primary) != 0 || mayHaveReusedGtids(world, group, server));
     }
 
     /** Names a member that the leader has yet to rebuild; null if there is none. */

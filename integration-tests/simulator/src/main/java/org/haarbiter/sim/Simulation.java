@@ -383,7 +383,7 @@ public final class Simulation {
                 }
                 nextCheck += SECOND / 2;
                 if (world.config.unattended() && nextCheck > healedNanos + 2 * GRACE_PERIOD) {
-                    RebuildFaults.rebuildIfAllHaveCancelledCommits(world, group);
+                    RebuildFaults.rebuildIfAllMayHaveOnlyCopies(world, group);
                 }
             }
             String reason = world.invariants.unhealthyReason(group, healedNanos);
