@@ -457,8 +457,10 @@ final class Reconciler {
         state = state.beforeStep(step);
         if (step instanceof Step.Promote) {
             mayBePromoted = true;
-            cancelledGivenUp =
-                    lacksCancelledCommits(server) ? server.ackStatus().cancelledUpTo() : null;
+            // An earlier attempt may have enabled writes. A new cancellation can then be ahead of the position.
+            cancelledGivenUp = !server.writable() && lacksCancelledCommits(server)
+                    ? server.ackStatus().cancelledUpTo()
+                    : null;
         }
         acks.onStepStarted(step);
         rebuildAttempted |= step instanceof Step.Rebuild && goal.isAutomaticRebuild();

@@ -568,6 +568,14 @@ public final class SqlObserver implements AutoCloseable {
                 && kind.parse(observation.applied()).covers(kind.parse(target));
     }
 
+    /**
+     * False only if the newest probe shows that the server lacks part of the position. The position of a writable
+     * server shows nothing: it is read before the rest of the probe, which can name later commits.
+     */
+    public boolean mayHaveApplied(String target) {
+        return isWritable() || hasApplied(target);
+    }
+
     /** True if the newest probe found the server writable. */
     public boolean isWritable() {
         Observation observation = monitor.last();

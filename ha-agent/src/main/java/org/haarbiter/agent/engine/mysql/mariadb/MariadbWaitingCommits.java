@@ -188,8 +188,8 @@ final class MariadbWaitingCommits implements ShutdownGuard.WaitingCommits {
 
     /** Records that writes are about to be enabled. */
     void onPromoted() {
-        cancelledCommits.onPromoted(observer::hasApplied);
-        unackedCommits.onPromoted(observer::hasApplied);
+        cancelledCommits.onPromoted(observer::mayHaveApplied);
+        unackedCommits.onPromoted(observer::mayHaveApplied);
     }
 
     /** Records that the server replicates from a primary that has all its data. */

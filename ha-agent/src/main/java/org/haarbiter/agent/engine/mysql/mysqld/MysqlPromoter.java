@@ -63,7 +63,7 @@ final class MysqlPromoter {
                 && (status == null || status.semiSync().sourceEnabled())) {
             waitingCommits.disableWhileFenced("disabling semi-sync", deadline);
         }
-        statusReader.cancelledCommits().onPromoted(observer::hasApplied);
+        statusReader.cancelledCommits().onPromoted(observer::mayHaveApplied);
         fences.requireLease(request, leaseValid, deadline);
         // Require acks after catching up, or the applier would wait forever for them, and before enabling writes, so
         // that no commit succeeds without them. A SET assigns its variables in order and stops at the first failure. A
