@@ -204,7 +204,15 @@ public final class MembershipRules {
         Group group = snapshot.adopted();
         return group.replicas().stream()
                 .anyMatch(other -> !other.name().equals(name)
-                        && (!SyncSetPlanner.appliesTo(group) || SyncSetPlanner.isReady(snapshot, other, primary)));
+                        && (SyncSetPlanner.appliesTo(group)
+                                ? SyncSetPlanner.isReady(snapshot, other, primary)
+                                : mayCatchUp(snapshot, other, primary)));
+    }
+
+    /** False for a replica that needs a rebuild too. Two such replicas would otherwise wait for each other. */
+    private static boolean mayCatchUp(GroupSnapshot snapshot, Member replica, ReceivedReport primary) {
+        ReceivedReport lastReport = snapshot.runningReport(replica.name());
+        return lastReport == null || lastReport.catchUpBlocker(primary, snapshot.adopted()) == null;
     }
 
     /** True if a replica that has acknowledged nothing since this time may stop counting. */
