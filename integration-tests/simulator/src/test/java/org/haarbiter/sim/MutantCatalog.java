@@ -1072,6 +1072,16 @@ final class MutantCatalog {
                     "return outdated ? CancelledCommits",
                     "return false ? CancelledCommits"),
             scenarioMutant(
+                    "a repeated promotion gives up the cancelled commits of a writable server",
+                    agent("Reconciler"),
+                    "!server.writable() && lacksCancelledCommits(server)",
+                    "lacksCancelledCommits(server)"),
+            scenarioMutant(
+                    "two replicas of an asynchronous group that cannot catch up wait for each other",
+                    master("rules/membership/MembershipRules"),
+                    ": mayCatchUp(snapshot, other, primary)",
+                    ": true"),
+            scenarioMutant(
                     "new writes with the GTIDs of given-up commits make a promoted server report those again",
                     agent("Reconciler"),
                     "return outdated ? CancelledCommits",
