@@ -212,7 +212,9 @@ public final class MembershipRules {
     /** False for a replica that needs a rebuild too. Two such replicas would otherwise wait for each other. */
     private static boolean mayCatchUp(GroupSnapshot snapshot, Member replica, ReceivedReport primary) {
         ReceivedReport lastReport = snapshot.runningReport(replica.name());
-        return lastReport == null || lastReport.catchUpBlocker(primary, snapshot.adopted()) == null;
+        return lastReport == null
+                || lastReport.report().receiving()
+                || lastReport.catchUpBlocker(primary, snapshot.adopted()) == null;
     }
 
     /** True if a replica that has acknowledged nothing since this time may stop counting. */
