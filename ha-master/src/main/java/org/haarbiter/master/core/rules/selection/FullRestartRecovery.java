@@ -268,8 +268,15 @@ final class FullRestartRecovery {
                 .orElse(null);
     }
 
-    /** The replication offset of a member's data. A restart may reset the one that the server shows. */
+    /**
+     * The replication offset of a member's data. A restart may reset the one that the server shows, and a server that
+     * is still starting shows none.
+     */
     private static long offset(ReceivedReport member) {
+        HighWaterMarks.Mark mark = member.data().unreachedMark();
+        if (mark != null && member.received().isEmpty() && member.report().state() != ServerState.RUNNING) {
+            return mark.received().transactions();
+        }
         long shown = member.received().transactions();
         return member.report().data().prior().rolledBack()
                 ? shown
