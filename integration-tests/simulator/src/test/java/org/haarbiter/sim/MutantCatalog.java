@@ -1187,6 +1187,11 @@ final class MutantCatalog {
                     "|| completed.isEmpty()",
                     ""),
             scenarioMutant(
+                    "a restarted Redis replica is promoted while a member with newer data is still starting",
+                    master("rules/selection/FullRestartRecovery"),
+                    "mark != null && member.received().isEmpty()",
+                    "mark != null && false"),
+            scenarioMutant(
                     "a restarted Redis replica with unknown loss replaces an in-sync one with a higher offset",
                     master("rules/selection/FullRestartRecovery"),
                     "PositionComparison.wasRolledBack(snapshot, other, replicas)",
