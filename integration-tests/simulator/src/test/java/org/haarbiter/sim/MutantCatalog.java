@@ -1189,8 +1189,8 @@ final class MutantCatalog {
             scenarioMutant(
                     "a restarted Redis replica is promoted while a member with newer data is still starting",
                     master("rules/selection/FullRestartRecovery"),
-                    "mark != null && member.received().isEmpty()",
-                    "mark != null && false"),
+                    "shown <= 1",
+                    "shown < 1"),
             scenarioMutant(
                     "a restarted Redis replica with unknown loss replaces an in-sync one with a higher offset",
                     master("rules/selection/FullRestartRecovery"),

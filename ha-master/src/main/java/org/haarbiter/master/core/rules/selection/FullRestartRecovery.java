@@ -270,14 +270,17 @@ final class FullRestartRecovery {
 
     /**
      * The replication offset of a member's data. A restart may reset the one that the server shows, and a server that
-     * is still starting shows none.
+     * is still starting shows none, or 1 once it has loaded a key.
      */
     private static long offset(ReceivedReport member) {
         HighWaterMarks.Mark mark = member.data().unreachedMark();
-        if (mark != null && member.received().isEmpty() && member.report().state() != ServerState.RUNNING) {
+        long shown = member.received().transactions();
+        if (mark != null
+                && shown <= 1
+                && !member.hasPriorPosition()
+                && member.report().state() != ServerState.RUNNING) {
             return mark.received().transactions();
         }
-        long shown = member.received().transactions();
         return member.report().data().prior().rolledBack()
                 ? shown
                 : Math.max(shown, member.comparablePosition().transactions());
