@@ -185,10 +185,10 @@ public final class ScenarioState {
         for (int elapsed = 0; elapsed < millis; elapsed += MasterScenario.HEARTBEAT_MILLIS) {
             for (String agent : remaining) {
                 ReceivedReport last = leader().reportsOf(GROUP).get(memberOf(agent));
-                // No goal repairs an applier that has failed.
+                // No goal repairs an applier that has failed, or gets what the primary has purged.
                 boolean broken = last != null
                         && last.report().source() != null
-                        && !last.report().applying();
+                        && (!last.report().applying() || isRejectedForPurge(last));
                 input((broken && !isOutOfService(memberOf(agent)) ? "heartbeat " : "converge ") + agent);
             }
             replicate(remaining);
@@ -200,6 +200,19 @@ public final class ScenarioState {
         while (!scenario.isAtRest()) {
             input("commit");
         }
+    }
+
+    private boolean isRejectedForPurge(ReceivedReport replica) {
+        Group group = leader().state().group(GROUP);
+        ReceivedReport primary =
+                group == null ? null : leader().reportsOf(GROUP).get(group.primary());
+        return group != null
+                && primary != null
+                && group.replicas().stream()
+                        .anyMatch(
+                                member -> member.name().equals(replica.report().member()))
+                && !replica.report().receiving()
+                && replica.missesPurgedFrom(primary);
     }
 
     private boolean isOutOfService(String member) {
